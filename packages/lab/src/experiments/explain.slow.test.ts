@@ -35,6 +35,9 @@ function printed(result: FinishedExperiment): string {
   return stripVTControlCharacters(text)
 }
 
+/** The summaries of these also quote measurements that no claim or figure names. */
+const RUN_FOR_REAL = ['swim', 'scuttlebutt', 'gossipsub-simsub']
+
 const tooWide = (text: string): string[] => text.split('\n').filter((line) => line.length > 80)
 
 describe('an experiment', () => {
@@ -42,8 +45,9 @@ describe('an experiment', () => {
     expect(Object.keys(SUMMARIES).sort()).toEqual(experiments.map(({ id }) => id).sort())
   })
 
-  it.each(experiments)('$id fits 80 columns, with whole words and no empty column', (experiment) => {
-    const result = resultOf(experiment)
+  it.each(experiments)('$id fits 80 columns, with whole words and no empty column', async (experiment) => {
+    const context = { seed: 1, scale: 0.01, signal: new AbortController().signal, progress: () => {} }
+    const result = resultOf(experiment, RUN_FOR_REAL.includes(experiment.id) ? await experiment.run(context) : {})
     const text = printed(result)
     expect(tooWide(text)).toEqual([])
     const { question, paragraphs } = explain(result, 1)
@@ -59,7 +63,7 @@ describe('an experiment', () => {
   it('says so if it contradicts the paper, in the terminal and in the report', () => {
     const demers = experiments.find(({ id }) => id === 'demers-rumor-tables') as Experiment
     const agreeing = printed(resultOf(demers))
-    expect([/agrees with the paper/.test(agreeing), /disagrees/.test(agreeing)]).toEqual([true, false])
+    expect([/agrees with its source/.test(agreeing), /disagrees/.test(agreeing)]).toEqual([true, false])
     const result = resultOf(demers, { 't1-k1-residue': { value: 0.5 } })
     for (const text of [printed(result).replace(/\s+/g, ' '), reportPage(runOf(result), new Date(0))]) {
       expect(text).toMatch(/leaves 50% of the sites.*This run disagrees with the paper.*the result is 0.5, but/s)
@@ -70,7 +74,7 @@ describe('an experiment', () => {
 
 describe('a scenario', () => {
   const ORDER: Readonly<Record<string, RegExp>> = {
-    'partition.yaml': /separates.*suspects.*declares.*no quorum.*rejects the write.*heals.*all 5 nodes.*quorum again/s,
+    'partition.yaml': /separates.*suspects.*declares.*no quorum.*rejects the write.*heals.*all 5 nodes.*has a quorum/s,
     'rolling-restart.yaml': /n5 is killed.*n5 failed.*n5 join.*n7 loses power.*n7 failed.*agree on the members/s,
     'storm.yaml': /sends 1000 messages.*overloaded.*all 5 nodes.*No node is overloaded/s,
   }
@@ -90,6 +94,22 @@ describe('a scenario', () => {
   ])('shows the loss and the return of a quorum, also beside a pipe: %#', async (yaml) => {
     const timeline = await timelineOf(`nodes: 5\ndurationMs: 80000\n${yaml}`)
     expect(timeline).toMatch(/20.0 s .*partition.*suspects.*no quorum.*50.0 s .*partition.*quorum/s)
+  })
+
+  it.each([
+    [
+      'stack: swim, faults: [{ at: 0, kind: cut, from: [0], to: [1] }, { at: 1, kind: heal }]',
+      /from n0 to n1.*Repair/s,
+    ],
+    ['stack: swim, faults: [{ at: 90000, kind: crash, nodes: [1] }]', /ends before the crash at 90.0 s/],
+    ['stack: swim, faults: [{ at: 0, kind: crash, nodes: [0, 1, 2] }]', /No node is running/],
+    ['protocol: swim, settings: { partitionGuard: true }', /waits for its first quorum.*has a quorum/s],
+    [
+      'protocol: sale, settings: { units: 9 }, actions: [{ at: 1000, kind: crash, nodes: [0] }, { at: 15000, kind: burst, node: 1, count: 9 }]',
+      /units belong to nodes/,
+    ],
+  ])('explains %s', async (fields, expected) => {
+    expect((await timelineOf(`{ nodes: 3, durationMs: 20000, ${fields} }`)).replace(/\s+/g, ' ')).toMatch(expected)
   })
 
   it('keeps the rare events of a long timeline', async () => {

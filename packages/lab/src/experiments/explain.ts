@@ -24,9 +24,14 @@ export function explain(result: FinishedExperiment, scale: number): Explanation 
     const unit = result.claims.find(({ claim }) => claim.measure === name)?.claim.unit
     return formatRough(valueOf(result, name), format === undefined ? unit : format === '%' ? 'fraction' : undefined)
   })
+  const size = ` This run has ${formatRough(100 * scale)}% of the full size, so it has fewer trials, or fewer nodes than the text says.`
   return {
     question: summary.question,
-    paragraphs: [summary.background, answer.replaceAll(' %', '%'), conclusion],
+    paragraphs: [
+      summary.background + (scale < 1 ? size : ''),
+      answer.replaceAll(' %', '%').replace(/( 1 (?:cycle|round|death))s/g, '$1'),
+      conclusion,
+    ],
     plot: plotOf(summary, result),
   }
 }
@@ -80,12 +85,12 @@ function conclude(claims: readonly EvaluatedClaim[], scale: number): string {
   if (decided.length === 0) return 'This reduced run can neither confirm nor refute the paper: run it without --scale.'
   const sourced = claims.filter(({ claim }) => ['published', 'formula'].includes(KINDS[claim.provenance]))
   const agreeing = sourced.filter((one) => decided.includes(one))
-  const sources = new Set(agreeing.map(({ claim }) => (claim.provenance === 'source' ? 'the paper' : 'the theory')))
+  const sources = new Set(agreeing.map(({ claim }) => (claim.provenance === 'source' ? 'its source' : 'the theory')))
   const agreement =
     agreeing.length === 0
       ? 'That is within the range that we expect from earlier runs. No figure of a paper decides this experiment.'
-      : `The run agrees with ${[...sources].sort().join(' and ')}, within the tolerance, in ${plural(agreeing.length, 'checked figure')}.`
-  const differing = sourced.filter(({ isInBand }) => !isInBand).length
+      : `The run agrees with ${[...sources].sort().join(' and ')}, within the tolerance, in ${plural(agreeing.length, 'figure')}.`
+  const differing = claims.filter(({ claim, isInBand }) => !isInBand && claim.provenance !== 'pilot').length
   if (differing === 0) return agreement
   return `${agreement} It differs in ${plural(differing, 'other figure')}, and --claims says why we do not count that as a failure.`
 }

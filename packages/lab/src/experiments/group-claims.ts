@@ -1,5 +1,5 @@
 import type { EvaluatedClaim, Verdict } from './evaluate-claims.ts'
-import type { Provenance } from './experiment.ts'
+import type { Claim, Provenance } from './experiment.ts'
 
 /** The kinds of claims. Reports list and count each kind separately, and never add them up. */
 export type ClaimKind = 'guarantee' | 'published' | 'formula' | 'guard' | 'unchecked'
@@ -73,4 +73,9 @@ export function describeGroup({ kind, title, counts: { inRange, outOfRange, unde
 export function describeVerdict({ verdict, isInBand }: EvaluatedClaim): string {
   if (verdict !== 'informative' && verdict !== 'not comparable') return verdict
   return `${verdict}, ${isInBand ? 'in' : 'out of'} range`
+}
+
+/** Returns the unit to show beside a claim's text. A guarantee states what holds, but counts the times that it did not. */
+export function unitOf({ unit, provenance, band }: Claim): string | undefined {
+  return unit ?? (provenance === 'guarantee' && band.max === 0 ? 'violations' : undefined)
 }

@@ -19,7 +19,7 @@ export interface Summary {
   /** Set if the plotted values are shares, which are shown as percentages. */
   readonly isShare?: true
   /** Where the expected values come from. */
-  readonly against: 'paper' | 'formula' | 'source code' | 'earlier run' | 'limit' | 'baseline'
+  readonly against: 'paper' | 'formula' | 'source code' | 'earlier run' | 'allowed' | 'required' | 'baseline'
   readonly rows: readonly PlotRow[]
 }
 
@@ -104,7 +104,7 @@ export const SUMMARIES: Readonly<Record<string, Summary>> = {
   'sir-model': {
     question: 'Do the equations of an epidemic predict how many nodes a rumor misses?',
     background:
-      'The SIR model divides nodes into susceptible (no rumor yet), infected (spreading it) and removed (lost interest).',
+      'The SIR model divides nodes into susceptible (no rumor yet), infected (spreading it) and removed (lost interest). Nodes call at a rate β and lose interest at a rate γ, so each makes β/γ calls.',
     answer:
       'If a node makes two calls on average before it loses interest, the simulation misses {missed, simulation, 2} of the nodes, and the equations predict {missed, equations, 2}. With five calls, they give {missed, simulation, 5} and {missed, equations, 5}.',
     plot: 'Nodes that never get the rumor (%)',
@@ -182,27 +182,27 @@ export const SUMMARIES: Readonly<Record<string, Summary>> = {
       "One of 128 members keeps freezing, so it misses the answers to its SWIM probes. With Lifeguard, which hearsay builds on, an accusation takes effect later unless others confirm it. Each observer's report counts.",
     answer:
       'With plain SWIM, healthy members wrongly report {false deaths at healthy members, SWIM}. With Lifeguard they report {false deaths at healthy members, Lifeguard|n}, and with hearsay {false deaths at healthy members, hearsay|n}.',
-    plot: 'Healthy members that are declared dead',
-    against: 'limit',
+    plot: 'False reports of a death, summed over all healthy observers',
+    against: 'allowed',
     rows: rows(['SWIM', 'Lifeguard', 'hearsay'], (name) => [name, `false deaths at healthy members, ${name}`]),
   },
   'phi-definition': {
     question: 'Does a phi threshold of n mean one false alarm in 10^n heartbeats?',
     background: PHI,
     answer:
-      'A threshold of 1 should give one false alarm in 10 heartbeats, and gives {mistakes-at-1|n} times that. A threshold of 4 should give one in 10,000, and gives {mistakes-at-4|n} times that.',
+      'A threshold of 1 promises one false alarm in 10 heartbeats, and the run has {mistakes-at-1|%} of that rate. A threshold of 4 promises one in 10,000, and the run has {mistakes-at-4|%} of that rate.',
     plot: 'False alarms, as a multiple of the promised rate',
     against: 'formula',
     rows: rows([0.5, 1, 2, 3, 4], (phi) => [`threshold ${phi}`, `mistakes-at-${phi}`]),
   },
   'phi-wan-trace': {
     question: 'On a link that loses heartbeats in bursts, does a higher phi threshold mean fewer false alarms?',
-    background: PHI,
+    background: `${PHI} A long burst of losses looks like a crash at any threshold.`,
     answer:
       'The link loses {loss|%} of the heartbeats, in {bursts} bursts. Raising the threshold from 0.5 to 2 leaves {mistakes-2-to-half|%} of the false alarms. Raising it from 8 to 12 leaves {mistakes-12-to-8|%}.',
     plot: 'False alarms that remain after raising the threshold (%)',
     isShare: true,
-    against: 'limit',
+    against: 'allowed',
     rows: [
       ['from 0.5 to 2', 'mistakes-2-to-half', 0.5],
       ['from 8 to 12', 'mistakes-12-to-8', 0.99],
@@ -221,7 +221,7 @@ export const SUMMARIES: Readonly<Record<string, Summary>> = {
     question: "How fast does Akka's suspicion level, phi, rise when a heartbeat is late?",
     background: PHI,
     answer:
-      'With a heartbeat every second, phi is {logistic-at-1200} after 1.2 s of silence, and {logistic-at-1700} after 1.7 s. Akka approximates the normal distribution, which itself gives {exact-at-1700}. With its defaults, the verdict comes after {default-conviction}.',
+      "With a heartbeat every second, phi is {logistic-at-1200} after 1.2 s of silence, and {logistic-at-1700} after 1.7 s. That is an approximation: the exact formula gives {exact-at-1700} at 1.7 s. Akka's defaults first forgive a pause of 3 s, so its verdict comes after {default-conviction}.",
     plot: 'Phi, by the time since the last heartbeat',
     against: 'source code',
     rows: rows([1000, 1200, 1400, 1600, 1700], (ms) => [`${ms / 1000} s`, `logistic-at-${ms}`]),
@@ -272,7 +272,7 @@ export const SUMMARIES: Readonly<Record<string, Summary>> = {
   'rapid-conflicts': {
     question: "When two nodes fail together, how often does Rapid's first proposal miss one of them?",
     background:
-      'Rapid, a membership protocol, collects alerts about failed nodes, and then proposes to remove them all in one step. A proposal that comes too early leaves one out.',
+      'Rapid, a membership protocol, collects alerts about failed nodes, and then proposes to remove them all in one step. Waiting for more alerts gives a second failure time to be noticed.',
     answer:
       'Ten observers watch each node. If a removal needs alerts from six of them, {conflicts H-L 6-4 F 2} of the proposals are incomplete. If it needs nine, {conflicts H-L 9-4 F 2} are.',
     plot: 'Incomplete proposals (%)',
@@ -282,9 +282,9 @@ export const SUMMARIES: Readonly<Record<string, Summary>> = {
   hyparview: {
     question: 'Do broadcasts still arrive right after most nodes have failed?',
     background:
-      'In both protocols, a node knows only a few peers. HyParView keeps connections to them, and replaces a broken one at once. Cyclon only swaps some peers once per cycle.',
+      'In both protocols, a node knows only a few peers. HyParView keeps connections to them, and replaces a broken one at once. Cyclon only swaps some peers in periodic cycles.',
     answer:
-      'After 70 % of the nodes fail, HyParView reaches {hyparview: reliability, 70 % failed} of the survivors, and the older Cyclon {cyclon: reliability, 70 % failed}. HyParView heals in {hyparview: cycles to heal, 70 % failed}, and Cyclon in {cyclon: cycles to heal, 70 % failed|n}.',
+      'After 70 % of the nodes fail, HyParView reaches {hyparview: reliability, 70 % failed} of the survivors, and the older Cyclon {cyclon: reliability, 70 % failed}. HyParView is back to its former reach after {hyparview: cycles to heal, 70 % failed}, and Cyclon after {cyclon: cycles to heal, 70 % failed|n}.',
     plot: 'Survivors that a broadcast reaches (%)',
     against: 'paper',
     rows: ['HyParView', 'Cyclon'].flatMap((name) =>
@@ -299,7 +299,7 @@ export const SUMMARIES: Readonly<Record<string, Summary>> = {
     background:
       'A flood forwards each message to all neighbors. Plumtree forwards it along a tree, and sends only its id on the other links, so that a node can ask for what it missed.',
     answer:
-      'A flood sends the payload {eager: payloads} times. Plumtree sends one copy to each node and {s-s: payloads beyond n - 1} more, plus {s-s: control} short announcements. Right after 30 % of the nodes fail, it reaches {right after 30 % fail} of the rest.',
+      'A flood sends the payload {eager: payloads} times. Plumtree sends one copy to each node, {s-s: payloads beyond n - 1} duplicates, and {s-s: control} short announcements. Right after 30 % of the nodes fail, it reaches {right after 30 % fail} of the rest.',
     plot: "Messages per broadcast (the paper's are for 10,000 nodes)",
     against: 'paper',
     rows: [
@@ -321,14 +321,15 @@ export const SUMMARIES: Readonly<Record<string, Summary>> = {
   scuttlebutt: {
     question: 'What happens when nodes make more updates than their gossip can carry?',
     background:
-      'In Scuttlebutt, nodes exchange missing updates in packets of a fixed size. Here they want to make twice as many updates as fit. Flow control makes them slow down.',
+      'In Scuttlebutt, nodes exchange missing updates in packets of a fixed size, the MTU. For a minute, they want to make twice as many updates as fit. Flow control makes them slow down.',
     answer:
-      'Without flow control, the oldest missing update ages by {growth of the maximum staleness, no flow control|n} s each second. With flow control, it gets {maximum staleness relative to before, flow control} times as old as before the overload. The nodes then share the capacity with a fairness of {minimum fairness}, where 1 means equal shares.',
-    plot: 'Fairness of the update rates, beside equal shares',
+      'Without flow control, the most delayed update waits for {maximum staleness, no flow control|n} s. With it, that wait is {maximum staleness, flow control|n} s, against {maximum staleness before, flow control|n} s before the overload. The nodes then share the capacity with a fairness of {minimum fairness}, where 1 means equal shares.',
+    plot: 'Longest wait of an update, in seconds',
     against: 'baseline',
     rows: [
-      ['at the start', 'initial fairness', 1],
-      ['with flow control', 'minimum fairness', 1],
+      ['before the overload', 'maximum staleness before, flow control'],
+      ['overload, no flow control', 'maximum staleness, no flow control'],
+      ['overload, flow control', 'maximum staleness, flow control'],
     ],
   },
   aggregation: {
@@ -369,12 +370,9 @@ export const SUMMARIES: Readonly<Record<string, Summary>> = {
       'Once per second, each node compares versions with a random peer, in three messages. A node whose heartbeat counter stops rising is declared dead.',
     answer:
       'Each node sends {messages, per node per second} messages per second. A new value reaches all 300 nodes in {time to spread a value}. Half of the nodes have noticed a crash after {conviction, median}.',
-    plot: 'Load and speed',
+    plot: 'Seconds until a value is everywhere, beside the slower case of calls at random times',
     against: 'formula',
-    rows: [
-      ['messages per second', 'messages, per node per second'],
-      ['seconds to spread a value', 'time to spread a value'],
-    ],
+    rows: [['300 nodes', 'time to spread a value']],
   },
   'reconcile-rateless': {
     question: 'How much must two replicas send to find their differences, if they do not know how many there are?',
@@ -391,7 +389,7 @@ export const SUMMARIES: Readonly<Record<string, Summary>> = {
     background:
       'Each side adds its items into a table of a fixed size. Subtracting the tables leaves only the differences, which can be read out (decoded) if there are enough cells.',
     answer:
-      'Theory puts the threshold at 1.22 cells per difference. With 1.35 cells, {decode-at-1.35|%} of the tables decode, and with 1.15 cells {decode-at-1.15|%}. For only ten differences, a table needs {few-symbols} cells for each.',
+      'Theory puts the threshold at 1.22 cells per difference. For 10,000 differences and 1.35 cells each, {decode-at-1.35|%} of the tables decode, and with 1.15 cells {decode-at-1.15|%}. For only ten differences, a table needs {few-symbols} cells for each.',
     plot: 'Tables that decode (%)',
     isShare: true,
     against: 'formula',
@@ -441,7 +439,7 @@ export const SUMMARIES: Readonly<Record<string, Summary>> = {
     background:
       'A replica cannot tell a key that it deleted from one that it has not received yet, unless it keeps a record of the deletion: a tombstone, or death certificate.',
     answer:
-      'If no node has kept a record of the deletion, {without|%} of the keys come back. If even one node has, {one-site|%} do. If the records have expired, hearsay sets the doubtful keys aside, and {expired|%} come back.',
+      'If no node has kept a record of the deletion, {without|%} of the keys come back. If even one node has, {one-site|%} do. hearsay adds a safeguard for records that have expired: it sets doubtful keys aside, and {expired|%} come back.',
     plot: 'Deleted keys that come back (%)',
     isShare: true,
     against: 'paper',
@@ -457,9 +455,9 @@ export const SUMMARIES: Readonly<Record<string, Summary>> = {
       'One packet with news about a member is damaged on its way. Its receiver passes on whatever it accepts.',
     answer:
       'Without checksums, a flipped bit in a name makes {without checksums|%} of the members list a member that does not exist. With checksums, a flipped bit corrupts {with checksums|%} of the members.',
-    plot: 'Members with corrupt state (%)',
+    plot: 'Members with corrupt state (%), beside all and none',
     isShare: true,
-    against: 'paper',
+    against: 'baseline',
     rows: [
       ['without checksums', 'without checksums'],
       ['with checksums', 'with checksums'],
@@ -479,9 +477,9 @@ export const SUMMARIES: Readonly<Record<string, Summary>> = {
   maelstrom: {
     question: "How do messages and latency trade off in Maelstrom's broadcast challenge?",
     background:
-      'Maelstrom is a test bench for distributed systems. Clients give values to 25 nodes, 100 ms apart, and each value must reach all of them.',
+      'Maelstrom is a test bench for distributed systems. Clients give values to 25 nodes, whose links take 100 ms, and each value must reach all. Half of the operations are reads, which send nothing.',
     answer:
-      'If all 25 nodes flood each other, an operation costs {total: messages/op}, and a value is everywhere after {total: median}. Along a tree it costs {tree4: messages/op|n}, and takes {tree4: median}. hearsay needs {default: messages/op} and {default: median}.',
+      'If all 25 nodes flood each other, an operation costs {total: messages/op}, and the last read misses a new value after {total: median}. Along a tree it costs {tree4: messages/op|n}, and takes {tree4: median}. hearsay needs {default: messages/op} and {default: median}.',
     plot: 'Messages per operation, by the shape of the flood',
     against: 'paper',
     rows: [
@@ -493,7 +491,7 @@ export const SUMMARIES: Readonly<Record<string, Summary>> = {
   'bitcoin-compact-blocks': {
     question: 'How much is saved by sending a block as short ids of transactions that peers already have?',
     background:
-      'Bitcoin nodes have received most transactions of a block before it is mined. Half a round trip is one message in one direction.',
+      'Bitcoin nodes have received most transactions of a block before it is mined. A node either sends the short block unasked, which takes half a round trip, or announces it and waits for a request.',
     answer:
       'A block of 1 MB shrinks to {bytes}, or {share} of its size. Sent unasked, it arrives in {high} round trips, or in {high-missing} if the receiver lacks a transaction.',
     plot: 'Round trips until a peer has the block',
@@ -525,13 +523,12 @@ export const SUMMARIES: Readonly<Record<string, Summary>> = {
       'With flooding, a Bitcoin node announces each transaction on every connection. With Erlay, it announces it on few, and regularly exchanges short summaries on the others.',
     answer:
       'They save {saving|%} of the bytes of the announcements. One more connection costs {growth|%} of what it costs with flooding. A transaction takes {latency} times as long to spread.',
-    plot: 'Erlay, relative to flooding (%)',
+    plot: "Erlay's gain and its price, as a share of flooding's bytes and time (%)",
     isShare: true,
     against: 'paper',
     rows: [
-      ['bytes saved', 'saving'],
-      ['cost of a connection', 'growth'],
-      ['time to spread', 'latency'],
+      ['gain: bytes saved', 'saving'],
+      ['price: time to spread', 'latency'],
     ],
   },
   'large-messages': {
@@ -553,7 +550,7 @@ export const SUMMARIES: Readonly<Record<string, Summary>> = {
     question: "Does hearsay's GossipSub behave as the specification's parameters imply?",
     background: MESH,
     answer:
-      "Of its defaults, {defaults that differ} differ from the specification. Three rounds of gossip miss a peer outside the mesh {missed by three rounds|%} of the time. With Ethereum's settings, a mesh has {mesh with Ethereum’s settings}.",
+      "Of its defaults, {defaults that differ} differ from the specification. One node's gossip misses a given peer {missed by three rounds|%} of the time, but that peer hears from many other nodes too. With Ethereum's settings, a mesh has {mesh with Ethereum’s settings}.",
     plot: 'Peers outside the mesh that gossip misses (%)',
     isShare: true,
     against: 'formula',
@@ -561,23 +558,25 @@ export const SUMMARIES: Readonly<Record<string, Summary>> = {
   },
   'gossipsub-simsub': {
     question: 'How many copies does GossipSub send to reach every node?',
-    background: MESH,
+    background: `${MESH} Since version 1.1, a publisher sends to all of its peers. hearsay can also send only ids on links that bring duplicates.`,
     answer:
-      "Among 1,000 nodes, it makes {delivered, v1.0, 1000|%} of the deliveries, with {messages, v1.0, 1000} copies in all. The slowest takes {longest, v1.0, 1000}. With hearsay's lazy links, a delivery costs {copies, lazy, 1000} copies.",
-    plot: 'Copies sent',
+      "Among 1,000 nodes, {delivered, v1.0, 1000|%} of the messages arrive, the slowest after {longest, v1.0, 1000}. A node gets {copies, v1.0, 1000|n} copies of each message, where one would be enough. With hearsay's option, it gets {copies, lazy, 1000|n}.",
+    plot: 'Copies of each message that a node gets',
     against: 'paper',
-    rows: ['v1.0', 'v1.1'].flatMap((version) =>
-      rows([250, 1000], (nodes) => [`${version}, ${nodes} nodes`, `messages, ${version}, ${nodes}`]),
-    ),
+    rows: [
+      ['version 1.0', 'copies, v1.0, 1000', 6.3],
+      ['version 1.1', 'copies, v1.1, 1000', 6.4],
+      ["hearsay's option", 'copies, lazy, 1000'],
+    ],
   },
   'gossipsub-dont-want': {
     question: 'How many duplicates are avoided if nodes tell their peers which messages they already have?',
     background: MESH,
     answer:
-      'It avoids {duplicates saved, large|%} of the duplicates of 128 KiB messages, and {duplicates saved, small|%} for small ones, which are not announced. The slower deliveries take {p95, large, times|%} of their former time.',
+      'Telling the peers avoids {duplicates saved, large|%} of the duplicates of 128 KiB messages, and {duplicates saved, small|%} for small ones, where nodes do not tell. The slower deliveries take {p95, large, times|%} of their former time.',
     plot: 'Duplicates avoided (%)',
     isShare: true,
-    against: 'limit',
+    against: 'required',
     rows: [
       ['large messages', 'duplicates saved, large', 0.2],
       ['small messages', 'duplicates saved, small'],
@@ -588,9 +587,9 @@ export const SUMMARIES: Readonly<Record<string, Summary>> = {
     background:
       'Fake nodes connect to honest ones, and then drop their messages. With scoring, each node rates its peers by what they deliver, and replaces the bad ones.',
     answer:
-      'When fake nodes surround all honest ones, {delivered, eclipse of the network|%} of the messages arrive, the slowest after {longest, eclipse of the network}. When they are there from the start, {delivered, cold boot|%} arrive, the slowest after {longest, cold boot}.',
-    plot: "Slowest delivery in ms, beside the paper's deadline",
-    against: 'limit',
+      'With scoring, {delivered, eclipse of the network|%} of the messages arrive when fake nodes surround all honest ones, and {delivered, cold boot|%} when they are there from the start. The limits are a loss of 5% and a delay of 6 s. Without scoring, the damage in those two attacks is {v1.0 beyond its limit, eclipse of the network|n} and {v1.0 beyond its limit, cold boot|n} times the limit.',
+    plot: "Slowest delivery with scoring in ms, beside the paper's deadline",
+    against: 'allowed',
     rows: [
       ['surrounding one publisher', 'longest, eclipse of a publisher'],
       ['surrounding all nodes', 'longest, eclipse of the network'],

@@ -39,7 +39,7 @@ export function describeAction(action: Command, run: Run): string {
     case 'publish':
       return `${nodeName(action.node)} publishes a ${noun}.`
     case 'write':
-      return `${nodeName(action.node)} ${noun === 'order' ? 'gets an order' : 'writes a key'}.`
+      return `${nodeName(action.node)} ${noun === 'order' ? 'gets an order' : 'is asked to write a key'}.`
     case 'burst':
       return `${nodeName(action.node)} ${noun === 'order' ? 'gets' : 'sends'} ${plural(action.count, noun)} within a second.`
     case 'slow': {

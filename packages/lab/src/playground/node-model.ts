@@ -30,6 +30,7 @@ const EXTENSIONS = [
 ]
 /** How many members a node contacts when it rejoins or sends a false accusation. */
 const CONTACTS = 3
+const QUORUM_TEXT = 'Every running node has a quorum.'
 /** Message types and byte positions that are needed to read a packet's headers. */
 const WIRE = { compound: 7, checksum: 12, checksumBytes: 5, signatureAt: 16, receiverBytes: 8 }
 const KINDS: Readonly<Record<number, PacketKind>> = {
@@ -56,7 +57,7 @@ export class NodeModel implements Model {
   readonly #settings: Settings
   readonly #views: MemberViews
   readonly #overloaded = new Set<number>()
-  readonly #minority = new Set<number>()
+  readonly #withoutQuorum = new Set<number>()
 
   constructor(scene: Scene) {
     this.scene = scene
@@ -69,10 +70,12 @@ export class NodeModel implements Model {
     this.sim.onEvent(({ index }, event) => this.#onEvent(index, event as NodeEvent))
     this.sim.onCrash(({ index }) => {
       this.#overloaded.delete(index)
-      this.#minority.delete(index)
+      this.#withoutQuorum.delete(index)
     })
     this.net.onNode((node, index) => {
       this.nodes[index] = node as PlaygroundNode
+      if (this.#settings.partitionGuard === true)
+        this.#track(this.#withoutQuorum, index, true, ['waits for its first quorum, like every new node', QUORUM_TEXT])
       this.attach?.(node as PlaygroundNode, index)
     })
   }
@@ -156,7 +159,9 @@ export class NodeModel implements Model {
       opinions: this.#views.opinions(observer),
       counters: [
         ...this.#views.counters(),
-        ...(partitionGuard === true ? [{ label: 'Without a quorum', value: this.#minority.size, unit: 'nodes' }] : []),
+        ...(partitionGuard === true
+          ? [{ label: 'Without a quorum', value: this.#withoutQuorum.size, unit: 'nodes' }]
+          : []),
         ...(stormControl === true ? [{ label: 'Overloaded', value: this.#overloaded.size, unit: 'nodes' }] : []),
       ],
       details: observer === undefined ? [] : [...this.#views.details(observer), ...(own ?? [])],
@@ -185,10 +190,10 @@ export class NodeModel implements Model {
       const cause = `is overloaded, mostly by ${event.storm.senders[0]?.name ?? 'its peers'}`
       this.#track(this.#overloaded, node, event.storm.isActive, [cause, 'No node is overloaded any more.'])
     } else if (event.type === 'partition') {
-      const isMinority = event.view.quorumStatus === 'minority'
-      this.#track(this.#minority, node, isMinority, [
-        'finds that it has no quorum',
-        'Every running node has a quorum again.',
+      const lacksQuorum = event.view.quorumStatus !== 'majority'
+      this.#track(this.#withoutQuorum, node, lacksQuorum, [
+        'finds that it has no quorum (it cannot reach a majority)',
+        QUORUM_TEXT,
       ])
     } else this.#views.onEvent(node, event)
   }

@@ -251,7 +251,7 @@ export const PROTOCOLS: Readonly<Record<ProtocolId, ProtocolInfo>> = {
   },
   sale: {
     ...WHOLE_NODES,
-    label: 'Flash sale (CRDTs)',
+    label: 'Flash sale',
     description: 'Whole hearsay nodes sell from one stock without a coordinator. Each write is an order for one unit.',
     nodes: { default: 8, max: 50 },
     settings: [

@@ -7,17 +7,24 @@ import type { ModelView } from './scene.ts'
 /** One node's replica of the inventory. */
 interface Shop {
   readonly units: Stock | PnCounter
-  /** Resolves to whether a unit was sold. */
-  sell(): Promise<boolean>
+  /** Sells a unit, or resolves to the reason for a refusal. */
+  sell(): Promise<Refusal | undefined>
 }
 
 const ORDER_TIMEOUT_MS = 3000
+const REFUSALS = {
+  'sold-out': 'it sees no units left',
+  stranded: 'the remaining units belong to nodes that have crashed or are unreachable',
+  pending: 'no other node has given it a unit in time',
+}
+type Refusal = keyof typeof REFUSALS
 
 /** Whole nodes that sell from one inventory, which is a `Stock` or a plain counter. Each write orders one unit. */
 export class SaleModel extends NodeModel {
   readonly #shops: Shop[] = []
   readonly #series = new TimeSeries()
   readonly #units = Number(this.scene.run.settings['units'])
+  readonly #reasons = new Set<Refusal>()
   #sold = 0
   #refused = 0
 
@@ -58,8 +65,11 @@ export class SaleModel extends NodeModel {
   async #order(node: number): Promise<void> {
     const { log } = this.scene
     const name = nodeName(node)
-    if (!(await this.#shops[node]?.sell())) {
-      if (++this.#refused === 1) log.add('warn', `${name} is the first to refuse an order.`)
+    const reason = await (this.#shops[node] as Shop).sell()
+    if (reason !== undefined) {
+      this.#refused++
+      if (!this.#reasons.has(reason)) log.add('warn', `${name} refuses an order, because ${REFUSALS[reason]}.`)
+      this.#reasons.add(reason)
     } else if (++this.#sold === this.#units) log.add('ok', `${name} sells the last unit.`)
     else if (this.#sold === this.#units + 1) log.add('bad', `${name} sells a unit that does not exist.`)
   }
@@ -67,20 +77,20 @@ export class SaleModel extends NodeModel {
 
 function escrowShop(node: PlaygroundNode): Shop {
   const stock = node.crdt('inventory', Stock)
-  const sell = (): Promise<boolean> =>
+  const sell: Shop['sell'] = () =>
     stock.take(1, { timeoutMs: ORDER_TIMEOUT_MS }).then(
-      ({ granted }) => granted,
-      () => false, // a call that rejects has taken nothing
+      (result) => (result.granted ? undefined : result.reason),
+      () => 'pending', // a call that rejects has taken nothing
     )
   return { units: stock.value, sell }
 }
 
 function counterShop(node: PlaygroundNode): Shop {
   const units = node.crdt('inventory', PnCounter).value
-  const sell = (): Promise<boolean> => {
+  const sell: Shop['sell'] = () => {
     const isInStock = units.value > 0
     if (isInStock) units.add(-1)
-    return Promise.resolve(isInStock)
+    return Promise.resolve(isInStock ? undefined : 'sold-out')
   }
   return { units, sell }
 }

@@ -51,8 +51,8 @@ export class Spread {
   logProgress(log: EventLog, now: number, noun: string): void {
     const { size } = this.arrivals
     if (size !== this.audience && size !== Math.ceil(this.audience / 2)) return
-    const [tone, share] = size === this.audience ? (['ok', 'all'] as const) : (['info', 'half of the'] as const)
-    const subject = `The ${noun} from ${nodeName(this.origin)}`
+    const [tone, share] = size === this.audience ? (['ok', 'all'] as const) : (['info', `${size} of`] as const)
+    const subject = `The latest ${noun} from ${nodeName(this.origin)}`
     log.add(tone, `${subject} has reached ${share} ${this.audience} nodes after ${formatMs(now - this.sentAt)}.`)
   }
 

@@ -75,7 +75,9 @@ describe('experiment results', () => {
 
   it('print with their claims', async () => {
     const text = written('human', await runOf(experimentOf('first', 9)))
-    expect(text).toContain('  x is two\n    fails: measured 9 s (95 %: 8 to 10 s); claimed 2 s; accepted at most 3 s')
+    expect(text.replace(/\s+/g, ' ')).toContain(
+      'x is two fails: measured 9 s (95 % confidence: 8 to 10 s); claimed 2 s; accepted at most 3 s',
+    )
   })
 
   it('count published figures apart from regression guards, as text and as JSON', async () => {

@@ -1,6 +1,8 @@
-import { Output, outputMode } from 'hearsay-agent/internal'
+import pc from 'picocolors'
+import { Output, outputMode, terminalSize, wrapText } from 'hearsay-agent/internal'
 import { KINDS } from '../../experiments/group-claims.ts'
 import { experiments } from '../../experiments/index.ts'
+import { SUMMARIES } from '../../experiments/summaries.ts'
 import { formatDuration } from '../duration.ts'
 
 /** Prints the list of experiments. */
@@ -17,8 +19,15 @@ export function listExperiments(isJson: boolean): void {
     }))
     return output.json({ schema: 1, experiments: listed })
   }
+  if (output.mode === 'human') {
+    for (const { id, title, seconds } of experiments) {
+      const question = wrapText(SUMMARIES[id]?.question ?? title, terminalSize(process.stdout).columns - 2)
+      output.line([`${pc.bold(id)} (${formatDuration(seconds)})`, ...question].join('\n  '))
+    }
+    return
+  }
   output.rows(
-    ['EXPERIMENT', 'PUBLISHED', 'FORMULAS', 'GUARDS', 'TITLE', 'DURATION'],
+    [],
     experiments.map(({ id, claims, title, seconds }) => {
       const counts = ['published', 'formula', 'guard'].map(
         (kind) => claims.filter(({ provenance }) => KINDS[provenance] === kind).length,

@@ -5,7 +5,7 @@ import type { ExperimentRun, FinishedExperiment, EvaluatedClaim, Verdict } from 
 import { formatBand, formatInterval, formatQuantity } from '../../experiments/format-number.ts'
 import { explain } from '../../experiments/explain.ts'
 import { barChart } from './bar-chart.ts'
-import { describeGroup, describeVerdict, groupClaims, KINDS } from '../../experiments/group-claims.ts'
+import { describeGroup, describeVerdict, groupClaims, KINDS, unitOf } from '../../experiments/group-claims.ts'
 
 const HEADER = ['CLAIM', 'VERDICT', 'MEASURED', '95 % INTERVAL', 'CLAIMED', 'ACCEPTED']
 
@@ -74,8 +74,11 @@ export function printClaimGroups(output: Output, claims: readonly EvaluatedClaim
   for (const group of groupClaims(claims)) {
     output.line(`\n${pc.bold(describeGroup(group))}`)
     for (const evaluated of group.claims) {
-      const [, verdict = '', measured, interval, claimed, accepted] = row(evaluated)
-      const figures = [`measured ${measured}${interval && ` (95 %: ${interval})`}`, claimed && `claimed ${claimed}`]
+      const [, verdict = '', measured, interval, claimed, accepted] = row(evaluated, unitOf(evaluated.claim))
+      const figures = [
+        `measured ${measured}${interval && ` (95 % confidence: ${interval})`}`,
+        claimed && `claimed ${claimed}`,
+      ]
       const { text, informative } = evaluated.claim
       const result = indented(`${verdict}: ${[...figures.filter(Boolean), `accepted ${accepted}`].join('; ')}`)
       output.line(`  ${wrapText(text, width - 2).join('\n  ')}\n${result.replace(verdict, colored)}`)
@@ -98,15 +101,15 @@ export function printTotals(output: Output, claims: readonly EvaluatedClaim[]): 
   }
 }
 
-function row(evaluated: EvaluatedClaim): string[] {
+function row(evaluated: EvaluatedClaim, unit = evaluated.claim.unit): string[] {
   const { claim, measured } = evaluated
   return [
     claim.id,
     describeVerdict(evaluated),
-    formatQuantity(measured.value, claim.unit),
-    formatInterval(measured, claim.unit),
-    formatQuantity(claim.published, claim.unit),
-    formatBand(claim.band, claim.unit),
+    formatQuantity(measured.value, unit),
+    formatInterval(measured, unit),
+    formatQuantity(claim.published, unit),
+    formatBand(claim.band, unit),
   ]
 }
 

@@ -13,7 +13,7 @@ import { codeVersion } from './code-version.ts'
 import { readInput, asUsageError, writeOutput } from './files.ts'
 import { assertFits } from './memory.ts'
 import { printRun } from './run-report.ts'
-import { printTimeline } from './timeline.ts'
+import { printTimeline, tooLate } from './timeline.ts'
 import { writeTrace } from './trace-file.ts'
 import { withProgress } from './with-progress.ts'
 
@@ -35,9 +35,9 @@ async function runPlaygroundFile(output: Output, run: Run, options: { readonly s
   const { log } = playground
   if (output.mode === 'json')
     return output.json({ schema: 1, run: playground.run, traceHash, atMs: nowMs, counters, log, curves })
-  printTimeline(output, log)
+  printTimeline(output, [...log, ...tooLate(run.actions, run.durationMs)])
   output.rows(
-    ['NAME', 'VALUE'],
+    ['AT THE END', 'VALUE'],
     [
       ['virtual time', `${nowMs / 1000} s`],
       ...counters.map(({ label, value, unit }) => [

@@ -27,8 +27,8 @@ const NEWS: Readonly<Record<Report['type'], readonly [Moment['tone'], string]>> 
   refuted: ['ok', 'learns that % is alive'],
   dead: ['bad', 'declares % failed'],
   left: ['info', 'sees % leave'],
-  minority: ['warn', 'finds that it has no quorum'],
-  majority: ['ok', 'regains its quorum'],
+  minority: ['warn', 'finds that it has no quorum (it cannot reach a majority)'],
+  majority: ['ok', 'gains a quorum'],
 }
 
 /** Prints what happened, in order. A pipe gets only the rows of the result, so the timeline goes to standard error. */
@@ -63,11 +63,13 @@ function abridge(moments: readonly Moment[]): readonly Moment[] {
 }
 
 /** Returns the faults of a scenario's run, what the nodes made of them, and how it ended. */
-export function timelineOf({ actions, nodes }: Scenario, outcome: ScenarioOutcome): Moment[] {
+export function timelineOf(scenario: Scenario, outcome: ScenarioOutcome): Moment[] {
+  const { actions, nodes } = scenario
   const { sim, faults, memberEvents, quorumEvents, lastChangeAt, disagreements, violation } = outcome
   const causes = [...faults.flatMap(describeFault), ...actions.flatMap(describeAction)]
   const episodes: Report[][] = []
   const open = new Map<string, Report[]>()
+  const missing = new Set<string>()
   const present = new Set(Array.from({ length: nodes }, (_, index) => namesOf([index])))
   for (const event of [...memberEvents, ...quorumEvents] as Report[]) {
     const { at, type, observer, member = '' } = event
@@ -75,25 +77,44 @@ export function timelineOf({ actions, nodes }: Scenario, outcome: ScenarioOutcom
     const key = `${type} ${member}`
     const ageMs = at - (open.get(key)?.at(-1)?.at ?? -Infinity)
     // A new process sees every member join, which is no news about them.
-    if (type === 'joined' && present.has(member) && ageMs > JOIN_MS) continue
+    const isReturn = type === 'joined' && missing.delete(`${observer} ${member}`)
+    if (type === 'joined' && !isReturn && present.has(member) && ageMs > JOIN_MS) continue
+    if (type === 'refuted') open.delete(`suspected ${member}`)
+    if (type === 'dead') missing.add(`${observer} ${member}`)
     const isRepeat = ageMs > EPISODE_MS || open.get(key)?.some((earlier) => earlier.observer === observer)
-    if (type === 'joined' ? !present.has(member) : isRepeat) episodes.push(open.set(key, []).get(key) ?? [])
+    if (type === 'joined' ? !present.has(member) || ageMs > JOIN_MS : isRepeat)
+      episodes.push(open.set(key, []).get(key) ?? [])
     open.get(key)?.push(event)
     if (type === 'joined') present.add(member)
     else if (type === 'dead' || type === 'left') present.delete(member)
   }
   const ending =
     disagreements.length === 0
-      ? `All running nodes agree on the members. No view has changed since ${(lastChangeAt / 1000).toFixed(1)} s.`
+      ? `All running nodes agree on the members. No member list has changed since ${(lastChangeAt / 1000).toFixed(1)} s.`
       : `The nodes still disagree: ${disagreements[0]}.`
-  const text = violation === undefined ? ending : `A property is violated: ${violation.detail}.`
+  const text =
+    violation === undefined
+      ? outcome.up === 0
+        ? 'No node is running.'
+        : ending
+      : `A property is violated: ${violation.detail}.`
   const end: Moment = {
     atMs: sim.now,
     tone: violation === undefined && disagreements.length === 0 ? 'ok' : 'bad',
     text,
   }
   const moments = [...causes, ...episodes.flatMap(describeEpisode)].filter(({ atMs }) => atMs <= sim.now)
-  return [...moments.sort((a, b) => a.atMs - b.atMs), end]
+  return [...moments.sort((a, b) => a.atMs - b.atMs), end, ...tooLate(scenario.faults, scenario.durationMs)]
+}
+
+/** Returns a warning for each fault or action that is scheduled after the end of its run. */
+export function tooLate(planned: readonly { at: number; kind: string }[], atMs: number): Moment[] {
+  const late = planned.filter(({ at }) => at > atMs)
+  return late.map(({ at, kind }) => ({
+    atMs,
+    tone: 'warn',
+    text: `The run ends before the ${kind} at ${formatMs(at)}.`,
+  }))
 }
 
 function describeEpisode([first, ...later]: readonly Report[]): Moment[] {
@@ -101,7 +122,7 @@ function describeEpisode([first, ...later]: readonly Report[]): Moment[] {
   const [tone, news] = NEWS[first.type]
   const others = new Set(later.map(({ observer }) => observer).filter((name) => name !== first.observer)).size
   const spread = others === 0 ? '' : `, and so ${others === 1 ? 'does' : 'do'} ${plural(others, 'other node')}`
-  const within = others === 0 ? '' : ` within ${formatMs((later.at(-1)?.at ?? 0) - first.at)}`
+  const within = others === 0 ? '' : ` within ${formatMs(Math.max(1, (later.at(-1)?.at ?? 0) - first.at))}`
   return [
     { atMs: first.at, tone, text: `${first.observer} ${news.replace('%', first.member ?? '')}${spread}${within}.` },
   ]
@@ -111,11 +132,16 @@ function describeFault(fault: Fault): Moment[] {
   const sides = 'groups' in fault ? ` between ${fault.groups.map(namesOf).join(' and ')}` : ''
   const nodes = 'nodes' in fault && fault.nodes !== undefined ? ` of ${namesOf(fault.nodes)}` : ''
   const share = 'probability' in fault ? ` of ${Number((100 * fault.probability).toFixed(1))} % of the packets` : ''
-  const what = `${fault.kind}${sides}${nodes}${share}`
+  const details = Object.entries(fault).flatMap(([key, value]: [string, unknown]) => {
+    if (key === 'from' || key === 'to') return Array.isArray(value) ? ` ${key} ${namesOf(value as number[])}` : []
+    return typeof value === 'number' && !['at', 'durationMs', 'probability'].includes(key) ? ` (${key}: ${value})` : []
+  })
+  const what = `${fault.kind}${sides}${nodes}${share}${details.join('')}`
+  const label = ['heal', 'resume', 'restart'].includes(fault.kind) ? 'Repair' : 'Fault'
   const endMs = fault.at + ('durationMs' in fault ? (fault.durationMs ?? Infinity) : Infinity)
   return [
-    { atMs: fault.at, tone: 'info', text: `Fault: ${what}.` },
-    { atMs: endMs, tone: 'info', text: `End of the fault: ${what}.` },
+    { atMs: fault.at, tone: 'info', text: `${label}: ${what}.` },
+    { atMs: endMs, tone: 'info', text: `Scheduled end of the fault: ${what}.` },
   ]
 }
 
@@ -128,7 +154,7 @@ function describeAction(action: ScenarioAction): Moment[] {
     restart: 'is killed, and restarts',
     replace: 'loses power, and is replaced',
   }
-  const after = 'downMs' in action ? ` after ${formatMs(action.downMs)}` : ''
+  const after = 'downMs' in action && action.downMs > 0 ? ` after ${formatMs(action.downMs)}` : ''
   const repeats = every === undefined ? '' : `, and again every ${formatMs(every.periodMs)}`
   return [{ atMs, tone: 'info', text: `${namesOf([node])} ${verbs[action.kind]}${after}${repeats}.` }]
 }

@@ -32,8 +32,8 @@ export const antiEntropy: Experiment = {
   claims: [
     claim('one-key', 'Traffic to find and repair one changed key', 'kB', 'pilot', { max: 10 }),
     timeClaim('all', 'everything', IMAGES + ORDERS),
-    timeClaim('orders-last', 'the orders, in key order', IMAGES + ORDERS),
-    timeClaim('orders-first', 'the orders, with priority', ORDERS),
+    timeClaim('orders-last', 'the urgent keys (orders) without priority', IMAGES + ORDERS),
+    timeClaim('orders-first', 'the urgent keys (orders) with priority', ORDERS),
     claim('last-writer', 'Cart items lost if the last writer wins', '%', 'formula', { min: 50, max: 50 }),
     claim('merged', 'Cart items lost with a merge function', '%', 'guarantee', { max: 0 }),
   ],

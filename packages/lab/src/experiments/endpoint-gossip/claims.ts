@@ -12,7 +12,7 @@ export const endpointGossipClaims: readonly Claim[] = [
   },
   {
     id: 'spreading',
-    text: 'A new value reaches all 300 nodes slightly sooner than the mean of H(299) · 299/300 for exchanges at random times',
+    text: 'A new value reaches all 300 nodes slightly sooner than it would with exchanges at random times',
     measure: 'time to spread a value',
     published: 6.26,
     unit: 's',

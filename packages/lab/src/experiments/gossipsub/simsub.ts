@@ -19,6 +19,7 @@ export const simsub: Experiment = {
     heartbeat: '1 s',
     messages: '60 from 5 publishers, one per second, starting after 10 s',
   },
+  scalesNetwork: true,
   claims: simsubClaims,
   run: measure,
 }

@@ -24,6 +24,8 @@ const SYMBOLS = ['circle', 'rect', 'triangle', 'diamond', 'emptyCircle', 'emptyR
 const WIDTH = 720
 /** About how many characters fit on one line of a category's label. */
 const LABEL_COLUMNS = 42
+/** Labels are measured without the reader's font, which can be a fifth wider. */
+const LABEL_SLACK = 60
 const ROW = 22
 /** A curve with more points than this is drawn without markers. */
 const MAX_MARKERS = 30
@@ -53,9 +55,15 @@ export function figureChart(figure: Figure, measurements: Measurements): string 
       textStyle: { color: TEXT, fontSize: 14, width: WIDTH, overflow: 'break' },
     },
     legend: { show: series.length > 1, orient: 'vertical', left: 8, bottom: 6, itemGap: 6, textStyle: { color: TEXT } },
-    grid: { left: 16, right: hasBars ? 64 : 24, top: 48, bottom: legendHeight + 12, outerBoundsMode: 'same' },
+    grid: {
+      left: hasBars ? LABEL_SLACK : 16,
+      right: hasBars ? 64 : 24,
+      top: 48,
+      bottom: legendHeight + 12,
+      outerBoundsMode: 'same',
+    },
     xAxis: hasBars ? values : { ...valueAxis(xLabel, false), scale: true, splitLine: { show: false } },
-    yAxis: hasBars ? categoryAxis(categories.map(String), xLabel) : values,
+    yAxis: hasBars ? categoryAxis(categories.map(String)) : values,
     series: series.map(({ label, points }, i) => {
       const own = data[i] ?? []
       if (hasBars) return { name: label, type: 'bar', data: own.map(({ x, value }) => [value, String(x)]), ...BAR }
@@ -97,8 +105,8 @@ export function ratioChart(claims: readonly EvaluatedClaim[]): string | undefine
   const one = { ...segments([{ xAxis: 1 }]), lineStyle: { color: PUBLISHED, type: 'dashed' } }
   const lines = Math.ceil(Math.max(...rows.map(({ claim }) => claim.text.length)) / LABEL_COLUMNS)
   return render(70 + Math.max(ROW, 8 + 12 * lines) * rows.length, {
-    grid: { left: 8, right: 24, top: 8, bottom: 8, outerBoundsMode: 'same' },
-    xAxis: { ...valueAxis(`measured ÷ published (limited to ${MIN_RATIO} and ${MAX_RATIO})`, false), scale: true },
+    grid: { left: LABEL_SLACK, right: 24, top: 8, bottom: 8, outerBoundsMode: 'same' },
+    xAxis: { ...valueAxis(`measured ÷ claimed (${MIN_RATIO} to ${MAX_RATIO}); shaded: accepted`, false), scale: true },
     yAxis: categoryAxis(rows.map(({ claim }) => claim.text)),
     series: [
       {
@@ -146,9 +154,9 @@ export function valueAxis(name: string, isLogarithmic: boolean): object {
   }
 }
 
-function categoryAxis(data: readonly string[], name = ''): object {
+function categoryAxis(data: readonly string[]): object {
   const axisLabel = { color: TEXT, interval: 0, width: 280, overflow: 'break' }
-  return { ...valueAxis(name, false), type: 'category', data, inverse: true, axisLabel }
+  return { ...valueAxis('', false), type: 'category', data, inverse: true, axisLabel }
 }
 
 /** Returns the line segment that shows a confidence interval, unless the interval cannot be drawn. */

@@ -15,13 +15,14 @@ export function reportPage(run: ExperimentRun, at: Date): string {
     const { id, title } = result.experiment
     return [html`<a href="#e${index}">${id}</a>`, title, outcome(result)]
   })
+  const overview = html`${totalTiles(claimsOf(run), results.filter((result) => result.outcome === 'failed').length)}
+${table('contents', ['Experiment', 'Title', 'Outcome'], contents)}`
   return page(
     `hearsay: experiments, seed ${run.seed}`,
-    html`<header><h1>Published results and regression guards</h1>
-<p>hearsay experiments · ${at.toISOString().slice(0, 16).replace('T', ' ')} UTC · seed ${run.seed} · ${run.runs === 1 ? 'one run' : `${run.runs} runs`} of each · ${run.seconds.toFixed(1)} s</p>
+    html`<header><h1>Experiments on gossip protocols</h1>
+<p>hearsay experiments · ${at.toISOString().slice(0, 16).replace('T', ' ')} UTC · seed ${run.seed} · ${run.runs === 1 ? '' : `${run.runs} runs of each · `}${run.seconds.toFixed(1)} s</p>
 ${warnings(run)}
-${totalTiles(claimsOf(run), results.filter((result) => result.outcome === 'failed').length)}
-${table('contents', ['Experiment', 'Title', 'Outcome'], contents)}</header>
+${results.length === 1 && results[0]?.outcome === 'finished' ? '' : overview}</header>
 <main>${results.map((result, index) => section(result, `e${index}`, run.scale))}</main>`,
   )
 }

@@ -2,7 +2,7 @@ import type { EvaluatedClaim } from '../evaluate-claims.ts'
 import type { Measurements } from '../experiment.ts'
 import { type Figure, measurementOf } from '../figure.ts'
 import { formatBand, formatInterval, formatNumber, formatQuantity } from '../format-number.ts'
-import { groupClaims } from '../group-claims.ts'
+import { groupClaims, unitOf } from '../group-claims.ts'
 import { figureChart, ratioChart } from './charts.ts'
 import { html, Markup, type TemplateValue } from './markup.ts'
 import { STYLE } from './style.ts'
@@ -77,13 +77,14 @@ export function table(css: string, titles: readonly string[], all: readonly (rea
 
 function claimRow(evaluated: EvaluatedClaim): TemplateValue[] {
   const { claim, measured } = evaluated
+  const unit = unitOf(claim)
   const note = (text: string | undefined): Markup | undefined => (text ? html`<p class="quiet">${text}</p>` : undefined)
-  const interval = formatInterval(measured, claim.unit)
+  const interval = formatInterval(measured, unit)
   return [
     html`<p title="${claim.id}">${claim.text}</p>${note(claim.informative)}`,
-    formatQuantity(claim.published, claim.unit),
-    formatBand(claim.band, claim.unit),
-    html`${formatQuantity(measured.value, claim.unit)}${note(interval && `95 %: ${interval}`)}${note(measured.n === undefined ? '' : `n = ${measured.n}`)}`,
+    formatQuantity(claim.published, unit),
+    formatBand(claim.band, unit),
+    html`${formatQuantity(measured.value, unit)}${note(interval && `95 % confidence: ${interval}`)}${note(measured.n === undefined ? '' : `n = ${measured.n}`)}`,
     verdictBadge(evaluated),
   ]
 }

@@ -30,7 +30,7 @@ export interface ScenarioMemberEvent {
   readonly member: string
 }
 
-/** A node has lost its quorum, or has it again. */
+/** A node has gained or lost its quorum. */
 export interface QuorumEvent {
   readonly at: number
   readonly observer: string
@@ -95,7 +95,7 @@ export class ScenarioRun {
   readonly #maxMemberEvents: number
   readonly #memberEvents: ScenarioMemberEvent[] = []
   readonly #quorumEvents: QuorumEvent[] = []
-  readonly #minority = new Set<number>()
+  readonly #quorums = new Map<number, QuorumEvent['type']>()
   #lastChangeAt = 0
   readonly #eventCounts: Partial<Record<ScenarioMemberEvent['type'], number>> = {}
   /** Tracks how long nodes take to detect each failure, keyed by the failed member's name. */
@@ -197,6 +197,7 @@ export class ScenarioRun {
 
   #onCrash(index: number): void {
     const name = this.#nameAt(index)
+    this.#quorums.delete(index)
     this.#detection.forget(index)
     this.#detection.cancel(name)
     if (this.cluster.workload?.isLeaving(index) === true) return
@@ -221,8 +222,8 @@ export class ScenarioRun {
   }
 
   #onQuorum(observer: number, { quorumStatus: type }: PartitionView): void {
-    if (type === 'forming' || this.#minority.has(observer) === (type === 'minority')) return
-    if (!this.#minority.delete(observer)) this.#minority.add(observer)
+    if (type === 'forming' || this.#quorums.get(observer) === type) return
+    this.#quorums.set(observer, type)
     if (this.#quorumEvents.length < this.#maxMemberEvents)
       this.#quorumEvents.push({ at: this.sim.now, observer: this.#nameAt(observer), type })
   }

@@ -24,14 +24,6 @@ export const swim: Experiment = {
     'scenario with 10 % loss': '17 processes join 5 s apart, 175 s, 50 seeds',
   },
   claims: swimClaims,
-  figures: [
-    {
-      title: 'Detection time, by the size of the group',
-      xLabel: 'members',
-      yLabel: 'periods',
-      series: [{ label: 'measured', points: GROUPS.map((x) => ({ x, measure: `first detection, ${x}` })) }],
-    },
-  ],
   run: measure,
 }
 

@@ -48,7 +48,7 @@ export const INDIA: readonly Stop[] = [
   {
     id: 'flipkart',
     title: 'Flipkart: a sale without a coordinator',
-    text: 'A flash sale has 100 phones in stock, and eight servers get 240 orders within a second. Each server sells while its copy of the count is above zero, but it hears of the others’ sales too late. With escrow, the servers divide the stock: each sells only its own share, and asks the others for more.',
+    text: 'A flash sale has 100 phones in stock, and eight servers get 240 orders within a second. Each server sells while its copy of the count is above zero, but it hears of the others’ sales too late. With escrow, the servers divide the stock: each sells only its own share, and asks the others for more, which costs time and packets.',
     study: 'flash-sale',
     setup: {
       protocol: 'sale',

@@ -81,7 +81,8 @@ export function movedKeys({ curves }: Frame): string {
 export function sales(frame: Frame, { settings }: Run): string {
   const sold = `The servers sold ${count(counter(frame, 'Sold'), 'phone')} from a stock of ${settings['units']}`
   const oversold = counter(frame, 'Oversold')
-  const verdict = oversold === 0 ? 'Every buyer gets a phone.' : `${count(oversold, 'buyer')} paid for nothing.`
+  const verdict =
+    oversold === 0 ? 'Every accepted order gets a phone.' : `${count(oversold, 'buyer')} paid for nothing.`
   return `${sold}, and refused ${count(counter(frame, 'Refused'), 'order')}. ${verdict}`
 }
 

@@ -48,7 +48,7 @@ const PROMISES: Readonly<Record<string, Promised>> = {
   ],
   flipkart: [
     'The servers sold # phones from a stock of 100, and refused # orders. # buyers paid for nothing.',
-    'The servers sold 100 phones from a stock of 100, and refused 140 orders. Every buyer gets a phone.',
+    'The servers sold 100 phones from a stock of 100, and refused 140 orders. Every accepted order gets a phone.',
     (sold, refused, oversold) => sold + refused === 240 && sold === 100 + oversold && oversold >= 10,
   ],
   'aarogya-setu': ['10 of 60 nodes had the rumor at the end.', 'All 60 nodes had the rumor after # rounds.'],
