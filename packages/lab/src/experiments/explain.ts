@@ -80,7 +80,7 @@ function conclude(claims: readonly EvaluatedClaim[], scale: number): string {
     if (first === undefined) continue
     const chance =
       scale < 1 && kind !== 'guarantee' ? ' That may be due to its reduced size: run it without --scale.' : ''
-    return `${opening} It misses ${failed.length} of ${plural(decided.length, 'checked figure')}. ${describeMiss(first)}${chance}`
+    return `${opening} It misses ${failed.length} of ${plural(decided.length, 'checked measurement')}. ${describeMiss(first)}${chance}`
   }
   if (decided.length === 0) return 'This reduced run can neither confirm nor refute the paper: run it without --scale.'
   const sourced = claims.filter(({ claim }) => ['published', 'formula'].includes(KINDS[claim.provenance]))
@@ -89,10 +89,10 @@ function conclude(claims: readonly EvaluatedClaim[], scale: number): string {
   const agreement =
     agreeing.length === 0
       ? 'That is within the range that we expect from earlier runs. No figure of a paper decides this experiment.'
-      : `The run agrees with ${[...sources].sort().join(' and ')}, within the tolerance, in ${plural(agreeing.length, 'figure')}.`
+      : `The run agrees with ${[...sources].sort().join(' and ')}, within the tolerance, in ${plural(agreeing.length, 'measurement')}.`
   const differing = claims.filter(({ claim, isInBand }) => !isInBand && claim.provenance !== 'pilot').length
   if (differing === 0) return agreement
-  return `${agreement} It differs in ${plural(differing, 'other figure')}, and --claims says why we do not count that as a failure.`
+  return `${agreement} It differs in ${plural(differing, 'other measurement')}, and --claims says why we do not count that as a failure.`
 }
 
 function describeMiss({ claim: { text, unit, band }, measured }: EvaluatedClaim): string {

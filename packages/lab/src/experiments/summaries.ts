@@ -522,13 +522,13 @@ export const SUMMARIES: Readonly<Record<string, Summary>> = {
     background:
       'With flooding, a Bitcoin node announces each transaction on every connection. With Erlay, it announces it on few, and regularly exchanges short summaries on the others.',
     answer:
-      'They save {saving|%} of the bytes of the announcements. One more connection costs {growth|%} of what it costs with flooding. A transaction takes {latency} times as long to spread.',
+      'Erlay saves {saving|%} of the bytes of the announcements. One more connection costs {growth|%} of what it costs with flooding. A transaction takes {latency} times as long to spread.',
     plot: "Erlay's gain and its price, as a share of flooding's bytes and time (%)",
     isShare: true,
     against: 'paper',
     rows: [
       ['gain: bytes saved', 'saving'],
-      ['price: time to spread', 'latency'],
+      ['price: total time to spread', 'latency'],
     ],
   },
   'large-messages': {

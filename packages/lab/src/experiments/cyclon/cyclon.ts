@@ -26,6 +26,7 @@ export const cyclon: Experiment = {
     'Voulgaris, Gavidia, van Steen, "CYCLON: Inexpensive Membership Management for Unstructured P2P Overlays", J. Network and Systems Management 13, 2005; Jelasity et al., "Gossip-based Peer Sampling", ACM TOCS 25(3), 2007',
   seconds: 30,
   parameters: { nodes: NODES, view: VIEW, 'peers per shuffle': 8, settling: '50 cycles' },
+  scalesNetwork: true,
   claims: claims(),
   run: measure,
 }

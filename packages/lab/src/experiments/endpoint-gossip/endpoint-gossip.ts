@@ -32,6 +32,7 @@ export const endpointGossip: Experiment = {
     spreading: `${VALUES} values at once, ${SPREAD_NODES} nodes`,
     conviction: `${NODES} nodes, φ 8, one crash after ${(FORM_MS + WARM_MS) / 1000} s, 4 runs`,
   },
+  scalesNetwork: true,
   claims: endpointGossipClaims,
   run: measure,
 }
