@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest'
 import { createNode } from '../../packages/hearsay/src/index.ts'
+import { shardedMap } from '../../packages/hearsay/src/plugins.ts'
 import { TestProcess } from '../support/child-process.ts'
 import { freePorts } from '../support/free-ports.ts'
 import { builtScript } from '../support/project.ts'
@@ -83,6 +84,24 @@ it('a server that fails beside a running one leaves no file, which could undo a 
   await untilReport(spawn(['first'], env), { alive: 1, keys: ['first in 1'] })
   await spawn(['second', 'failing'], env).closed
   expect(readdirSync(env.FOLDER)).toEqual([])
+})
+
+it.for([
+  { beside: 'a script', weight: 0, role: 'failing' },
+  { beside: 'a server', weight: 1, role: 'exiting' },
+])('a start that fails beside $beside keeps the keys that only it has', async ({ weight, role }) => {
+  const seed = await freeAddress()
+  const env = { FOLDER: mkdtempSync(join(tmpdir(), 'hearsay-laptop-')), HEARSAY_BIND: seed, HEARSAY_JOIN: seed }
+  onTestFinished(() => rmSync(env.FOLDER, { recursive: true }))
+  const first = spawn(['first'], env)
+  await untilReport(first, { alive: 1, keys: ['first in 1'] })
+  await expectQuietStop(first)
+  await using other = await createNode({ name: 'other', bind: seed, join: seed, plugins: [shardedMap()] })
+  other.shardedMap('sessions', { weight })
+  await other.ready()
+  await spawn(['third', role], env).closed
+  expect(readdirSync(env.FOLDER).filter((name) => name.endsWith('.shards'))).toHaveLength(1)
+  await untilReport(spawn(['third'], env), { alive: 2, keys: ['first in 1', 'third in 1'] })
 })
 
 it('two applications under PM2 stay apart, although they have one name', async () => {

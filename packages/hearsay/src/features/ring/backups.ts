@@ -63,7 +63,7 @@ export class Backups {
     this.#unwatch = archive?.watch({
       reload: () => this.#reload(),
       freeze: (withBackups) => this.#freeze(withBackups),
-      isAlone: () => this.replication.isAlone,
+      isOnlyOwner: () => ring.ownership.placement.candidates.every(({ name }) => name === node.name),
     })
     this.replication = ring.replicate({
       instance: Number.parseInt(node.instance, 16),

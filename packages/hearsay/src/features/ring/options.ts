@@ -56,7 +56,11 @@ export interface Archive {
    * Calls `reload` when more shards have been saved, and `freeze` if the process exits without a leave. Returns a function
    * that ends both.
    */
-  watch(ring: { reload(): void; freeze(withBackups: boolean): SavedShards | undefined; isAlone(): boolean }): () => void
+  watch(ring: {
+    reload(): void
+    freeze(withBackups: boolean): SavedShards | undefined
+    isOnlyOwner(): boolean
+  }): () => void
 }
 
 /** Traces the work of an owner. */

@@ -76,11 +76,12 @@ export class MapFolder implements Archive {
         ring.reload()
       host.schedule(POLL_MS, () => void poll())
     }
-    // A member that goes on would make the file outdated, unless it is a worker of this application, which will find it.
+    // An owner that goes on would make the file outdated, unless it is a worker of this application, which will find it.
     const cancel = host.saveOnExit?.(() => {
+      if (this.#context.isHalted()) return []
       const isStandalone = lifecycleOf(node).isStandalone()
-      if (!(isStandalone || ring.isAlone()) || this.#context.isHalted()) return []
-      return [ring.freeze(isStandalone) ?? [], ...this.#loading].flat().map((saved) => this.#encode(saved))
+      const held = isStandalone || ring.isOnlyOwner() ? ring.freeze(isStandalone) : undefined
+      return [held ?? [], ...this.#loading].flat().map((saved) => this.#encode(saved))
     })
     if (settings.join.length === 0) host.schedule(POLL_MS, () => void poll())
     return () => {
