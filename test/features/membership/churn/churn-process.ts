@@ -78,6 +78,7 @@ async function run(plan: ChurnPlan, progress: (text: string) => void): Promise<C
     }
     maxQueued = Math.max(maxQueued, ...longLived.map((node) => node.stats().queuedBroadcasts))
     await net.advance(WAVE_PAUSE_MS)
+    forgetCrashedHalf(source)
     for (let i = 0; i < plan.realPerWave; i++) {
       await jobs.start(`job-${++names}`)
       await net.advance(500)
@@ -95,6 +96,7 @@ async function run(plan: ChurnPlan, progress: (text: string) => void): Promise<C
   const finalHeap = await collectedHeap()
   const listed = Math.max(...longLived.map((node) => node.members().length))
 
+  forgetCrashedHalf(source)
   const newcomer = await net.createNode({ name: 'newcomer', join, partition: PARTITION })
   await net.advance(30_000)
   const isHealthy = [...longLived, newcomer].every(
@@ -115,6 +117,11 @@ async function run(plan: ChurnPlan, progress: (text: string) => void): Promise<C
     listed,
     isHealthy,
   }
+}
+
+/** Two jobs that crash together can be half of the voters. The guide to partitions then asks for an operator. */
+function forgetCrashedHalf({ partition }: HearsayNode): void {
+  if (partition?.view.quorumStatus === 'minority' && partition.view.missing.length > 0) partition.forgetMissing()
 }
 
 /** Whole nodes that join, subscribe, publish one message, and then leave or crash. */

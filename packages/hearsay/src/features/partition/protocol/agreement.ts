@@ -72,7 +72,12 @@ export class ConfigurationAgreement {
 
   /** Returns whether `present` is a majority in the adopted configuration, and also in each open proposal. */
   isMajority(present: ReadonlySet<InstanceId>): boolean {
-    return [this.#agreed, ...this.#proposed.values()].every((proposal) => this.#isMajorityOf(proposal, present))
+    return this.withoutMajority(present) === undefined
+  }
+
+  /** Returns the adopted configuration, or else an open proposal, in which `present` is no majority. */
+  withoutMajority(present: ReadonlySet<InstanceId>): Configuration | undefined {
+    return [this.#agreed, ...this.#proposed.values()].find((proposal) => !this.#isMajorityOf(proposal, present))
   }
 
   /**

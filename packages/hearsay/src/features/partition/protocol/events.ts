@@ -16,7 +16,10 @@ export type QuorumStatus = 'forming' | 'majority' | 'minority'
  */
 export interface PartitionView<P = string> {
   readonly quorumStatus: QuorumStatus
-  /** The number of voting members: the size of the last agreed configuration, minus the members that have left. */
+  /**
+   * The number of voting members: the size of the last agreed configuration, minus the members that have left. If
+   * members that were just getting their votes have cost the majority, they count too.
+   */
   readonly members: number
   /** The unreachable members. They may have crashed or be behind a partition; this node cannot tell which. */
   readonly missing: readonly P[]

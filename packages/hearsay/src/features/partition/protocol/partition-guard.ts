@@ -667,7 +667,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     else if (this.#isNewAndInformed()) this.#majoritySince = Number.NEGATIVE_INFINITY
     else if (this.#majoritySince > now) this.#majoritySince = now
     if (agreed.number > 0) this.#table.onInCluster(now)
-    const remaining = agreed.members.filter((instanceId) => !this.#table.hasEnded(instanceId))
+    const { members } = (agreed.number > 0 && this.#agreement.withoutMajority(instances)) || agreed
+    const remaining = members.filter((instanceId) => !this.#table.hasEnded(instanceId))
     const missing = remaining
       .filter((instanceId) => !instances.has(instanceId))
       .flatMap((instanceId) => this.#table.record(instanceId)?.peer ?? [])
