@@ -70,6 +70,16 @@ describe('PartitionGuard', () => {
     expect([rejections(env), layer.view.quorumStatus]).toEqual([3, 'majority'])
   })
 
+  it('names a newcomer that has cost it the majority by crashing during its vote', () => {
+    const [layer, env] = guard()
+    env.advance(layer, FORMED_MS)
+    const { from } = env.takeSent().at(-1)?.message as Sightings
+    const proposed = [{ id: 5, number: 2, members: [7, from] }]
+    layer.onMessage(B, configurations({ sightings: sightings().sightings, proposed }))
+    env.advance(layer, 30_000)
+    expect(layer.view).toMatchObject({ quorumStatus: 'minority', members: 2, missing: [B] })
+  })
+
   it('keeps its majority when newcomers crash right after they have appeared', () => {
     const [layer, env] = guard()
     env.advance(layer, FORMED_MS)
