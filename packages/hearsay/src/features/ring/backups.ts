@@ -47,6 +47,8 @@ export class Backups {
   /** The view change after which the application's state is being updated. */
   #reconciling: object | undefined
   #tombstones = 0
+  /** The members for which tombstones are kept, by name. One timer runs while there are any. */
+  readonly #failed = new Map<string, { readonly instance: number; hasExited: boolean }>()
   readonly #unwatch: (() => void) | undefined
   #loading: Promise<void> | undefined
   #mustLoad: boolean
@@ -230,14 +232,22 @@ export class Backups {
   }
 
   /** Keeps writing tombstones for as long as a failed member may be on the other side of a partition. */
-  onFailed(name: string, instance: number, exit = { isKnown: false }): void {
-    const { host, node, checkExit } = this.#ring
+  onFailed(name: string, instance: number): void {
     this.replication.keepTombstones(TOMBSTONE_MS)
-    host.schedule(TOMBSTONE_MS / 3, () => {
-      if (this.#isClosed || exit.isKnown || node.member(name)?.status !== 'failed') return
-      checkExit(name, instance, () => (exit.isKnown = true))
-      this.onFailed(name, instance, exit)
-    })
+    if (this.#failed.size === 0) this.#ring.host.schedule(TOMBSTONE_MS / 3, () => this.#reviewFailed())
+    this.#failed.set(name, { instance, hasExited: false })
+  }
+
+  #reviewFailed(): void {
+    if (this.#isClosed) return
+    const { host, node, checkExit } = this.#ring
+    for (const [name, member] of this.#failed) {
+      if (member.hasExited || node.member(name)?.status !== 'failed') this.#failed.delete(name)
+      else checkExit(name, member.instance, () => (member.hasExited = true))
+    }
+    if (this.#failed.size === 0) return
+    this.replication.keepTombstones(TOMBSTONE_MS)
+    host.schedule(TOMBSTONE_MS / 3, () => this.#reviewFailed())
   }
 
   /** Saves the shards that only this node will save, for a ring that has no owner left. @throws {HearsayError} */
