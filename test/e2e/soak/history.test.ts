@@ -26,6 +26,18 @@ const aborted = (server: string, line: string): Partial<History> => ({
   warnings: [{ server, at: 2000, code: 'ERR_SINGLETON_FAILED', member: '', line }],
   ...during('long pause'),
 })
+const gaveUp = (member: string, time: number): Partial<History> => ({
+  warnings: [
+    {
+      server: 'a',
+      at: time,
+      code: 'ERR_MEMBER_LOST',
+      member: '',
+      line: `the caches have stopped waiting for ${member}:`,
+    },
+  ],
+  ...during('kill of a shop'),
+})
 const empty = {
   faults: [],
   carts: {},
@@ -59,6 +71,8 @@ describe('the judge of the soak', () => {
     ],
     ['unexplained warning', aborted('a', 'the process had paused')],
     ['unexplained warning', aborted('b', 'the task threw')],
+    ['unexplained warning', gaveUp('c', 302_000)],
+    ['unexplained warning', gaveUp('b', 200_000)],
     ['growth', samples({ heap: 2e5 })],
     ['growth', samples({ descriptors: 1 })],
     ['growth', samples({ timers: 1 })],
@@ -73,6 +87,7 @@ describe('the judge of the soak', () => {
     { invalidations: [at(1, 2)], reads: [at(10, 1)] },
     { ...conflict, ...during('long pause') },
     aborted('b', 'the process had paused'),
+    gaveUp('b', 302_000),
   ])('accepts what the guarantees allow', (history) => {
     expect(judge({ ...empty, ...samples({}), ...history })).toEqual([])
   })

@@ -72,6 +72,8 @@ export const WATCHED_CUSTOMER = 'customer-0'
 const MAX_STALE_MS = 10_000
 /** How long a subscriber waits for a failed publisher before it reports a gap. */
 const RETENTION_MS = 60_000
+/** The default of the cache option `failedTimeoutMs`. The caches wait so long for a shop that was killed on another host. */
+const FAILED_TIMEOUT_MS = 300_000
 
 /** The faults in which a shop is declared failed. Events may then be late or lost, and a singleton may overlap. */
 const SHOP_FAILURES: readonly FaultKind[] = ['kill of a shop', 'partition of a shop', 'long pause']
@@ -178,6 +180,8 @@ function* judgeWarnings(history: History): Iterable<string> {
     if (SUSPICIONS.has(code) && (isStarting || faultsBetween(history, FAULTS, at, at).length > 0)) continue
     const isPaused = faultsBetween(history, ['long pause'], at, at).some(({ victim }) => victim === server)
     if (isPaused && code === 'ERR_SINGLETON_FAILED' && line.includes('the process had paused')) continue
+    const kills = faultsBetween(history, ['kill of a shop'], at - FAILED_TIMEOUT_MS - 30_000, at - FAILED_TIMEOUT_MS)
+    if (kills.some(({ victim }) => line.includes(`the caches have stopped waiting for ${victim}:`))) continue
     const faults = faultsBetween(history, EXPLAINED[code] ?? [], causedAt, causedAt)
     if (!faults.some(({ victim }) => member === '' || member === victim || server === victim))
       yield `unexplained warning: ${server} at ${timeOf(at)}: ${line.slice(0, 400)}`
