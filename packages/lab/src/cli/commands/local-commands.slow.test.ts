@@ -46,7 +46,7 @@ describe('hearsay-lab sim run', () => {
     const [line = ''] = readFileSync(trace, 'utf8').split('\n')
     expect(() => JSON.parse(line) as unknown).not.toThrow()
     const lost = await runLab(['sim', 'run', scenario, '--trace', join(folder, 'nowhere', 'trace.json')])
-    expect([lost.code, lost.stderr]).toEqual([1, expect.stringMatching(/^hearsay-lab: cannot write .*: ENOENT/)])
+    expect([lost.code, lost.stderr]).toEqual([1, expect.stringMatching(/^hearsay-lab: cannot write .*: ENOENT/m)])
     expect(lost.stdout).toMatch(/^trace hash\t\w+$/m)
   })
 

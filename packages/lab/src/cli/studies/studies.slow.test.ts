@@ -17,7 +17,7 @@ describe('hearsay-lab study', () => {
     const args = ['study', 'run', 'flash-sale', '--small', '--nodes', '4', '--report', folder]
     const { code, stdout } = await runLab(args, { isTerminal: true })
     expect(code).toBe(0)
-    expect(stdout).toMatch(/nodes=4[^]*Guarantees[^]*never-oversold.*passes[^]*Figures without a checked source/)
+    expect(stdout).toMatch(/nodes=4[^]*Guarantees[^]*sold twice.*\s+passes[^]*Figures without a checked source/)
     expect(readFileSync(join(folder, 'flash-sale.html'), 'utf8')).toMatch(/<svg[^]*never-oversold/)
     expect(readFileSync(join(folder, 'flash-sale.svg'), 'utf8')).toMatch(/^<svg /)
   })

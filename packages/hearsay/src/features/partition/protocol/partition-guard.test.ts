@@ -73,7 +73,7 @@ describe('PartitionGuard', () => {
   it('names a newcomer that has cost it the majority by crashing during its vote', () => {
     const [layer, env] = guard()
     env.advance(layer, FORMED_MS)
-    const { from } = env.takeSent().at(-1)?.message as Sightings
+    const { from } = (env.takeSent().at(-1) as SentMessage).message as Sightings
     const proposed = [{ id: 5, number: 2, members: [7, from] }]
     layer.onMessage(B, configurations({ sightings: sightings().sightings, proposed }))
     env.advance(layer, 30_000)
