@@ -1,9 +1,13 @@
 // Preloaded with `--expose-gc --import` into the processes whose resources are measured. Prints a sample on SIGUSR2.
+import assert from 'node:assert/strict'
 import { createHook } from 'node:async_hooks'
 import { readdirSync } from 'node:fs'
 import { getHeapCodeStatistics } from 'node:v8'
-import { TimerDriver } from 'hearsay/unstable/node'
+import type * as Platform from 'hearsay/unstable/node'
 import { heapInUse } from '../../support/heap.ts'
+
+// The processes run the built package. The build would point a static import at another copy of the class.
+const { TimerDriver } = (await import(import.meta.resolve('hearsay/unstable/node'))) as typeof Platform
 
 /** The timers of Node.js, including unreferenced ones, which `getActiveResourcesInfo()` omits. */
 const nodeTimers = new Set<number>()
@@ -16,7 +20,7 @@ createHook({
 const protocolTimers = new Map<number, number>()
 const { setTimer, clearTimer } = Object.getOwnPropertyDescriptors(TimerDriver.prototype)
 TimerDriver.prototype.setTimer = function (delayMs, kind, key) {
-  const timer = setTimer.value?.call(this, delayMs, kind, key) as ReturnType<TimerDriver['setTimer']>
+  const timer = setTimer.value?.call(this, delayMs, kind, key) as number
   protocolTimers.set(timer, performance.now() + delayMs)
   return timer
 }
@@ -33,6 +37,7 @@ function compiledBytes(): number {
 
 process.on('SIGUSR2', () => {
   for (const [timer, dueAt] of protocolTimers) if (dueAt < performance.now()) protocolTimers.delete(timer)
+  assert(protocolTimers.size > 0, 'the probe does not see the protocol timers')
   const sample = {
     heap: heapInUse() - compiledBytes(),
     descriptors: readdirSync('/proc/self/fd').length,
