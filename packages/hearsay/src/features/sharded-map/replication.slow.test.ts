@@ -2,6 +2,7 @@ import { ByteWriter } from 'hearsay-common'
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { KEYS, type Member, start } from '../../../../../test/features/sharded-map/cluster.ts'
 import { useOneHost } from '../../../../../test/support/one-host.ts'
+import { VirtualHost } from '../../testing/virtual-host.ts'
 import { VirtualSocket } from '../../testing/virtual-tcp.ts'
 import { ViewRecords } from '../partition/protocol/view-records.ts'
 import { candidate } from '../ring/protocol/placement.ts'
@@ -10,7 +11,7 @@ import { History } from '../ring/protocol/replication/history.ts'
 import { Link } from '../ring/protocol/replication/link.ts'
 import { Primary } from '../ring/protocol/replication/primary.ts'
 import { writeRecord } from '../ring/protocol/replication/records.ts'
-import { Replication } from '../ring/protocol/replication/replication.ts'
+import { Replication, TOMBSTONE_MS } from '../ring/protocol/replication/replication.ts'
 import { View } from '../ring/protocol/replication/view.ts'
 import { WAIT } from '../ring/protocol/replication/work.ts'
 import { shardOf } from '../ring/index.ts'
@@ -250,6 +251,19 @@ describe('a sharded map', () => {
     await net.settle(map.clear())
     expect(new Set(before)).toEqual(new Set([true, 'ERR_STORE_FULL']))
     expect((await fill('new')).map(String).sort()).toEqual(before.map(String).sort())
+  })
+
+  it('keeps tombstones for as long as members are cut off, with one timer for all of them', async () => {
+    const { net, members } = await start(3)
+    const [a, b, c] = members
+    const schedule = vi.spyOn(VirtualHost.prototype, 'schedule')
+    const keepTombstones = vi.spyOn(Replication.prototype, 'keepTombstones')
+    net.partition([a.node], [b.node, c.node])
+    await net.advance(120_000)
+    expect(schedule.mock.calls.filter(([delayMs]) => delayMs === TOMBSTONE_MS / 3)).toHaveLength(members.length)
+    await net.advance(TOMBSTONE_MS)
+    const replications = new Set(keepTombstones.mock.contexts as Replication[])
+    expect(Array.from(replications, ({ mayBeSplit }) => mayBeSplit)).toEqual([true, true, true])
   })
 
   it('hands its keys to a member that has just returned, and has no quorum yet', async () => {
