@@ -151,13 +151,13 @@ export const SUMMARIES: Readonly<Record<string, Summary>> = {
   lifeguard: {
     question: 'How many false failure reports does Lifeguard prevent when some members are slow?',
     background:
-      'In SWIM, a slow member misses the answers to its own probes, and blames healthy members. Lifeguard adds three remedies: a suspect is told at once, a member that seems slow probes more patiently, and a suspicion lasts longer unless others confirm it.',
+      'In SWIM, a slow member misses the answers to its own probes, and blames healthy members. Lifeguard adds three remedies: a suspect is notified at once, a member that seems slow probes more patiently, and a suspicion lasts longer unless others confirm it.',
     answer:
       "Plain SWIM wrongly declares {swim FP per run} members dead per run. With all parts of Lifeguard, {lifeguard FP} of those mistakes remain, and it sends {lifeguard messages} of SWIM's messages.",
     plot: "False reports that remain, out of SWIM's (%)",
     against: 'paper',
     rows: [
-      ['telling the suspect', 'buddy FP'],
+      ['notifying the suspect', 'buddy FP'],
       ['adaptive probes', 'probe FP'],
       ['adaptive suspicion', 'suspicion FP'],
       ['all three', 'lifeguard FP'],
