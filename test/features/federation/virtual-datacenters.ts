@@ -5,6 +5,9 @@ import type { VirtualNetwork } from '../../../packages/hearsay/src/testing/index
 /** A member of a datacenter. */
 export type FederatedNode = HearsayNode<[ReturnType<typeof catalog>, ReturnType<typeof federation>]>
 
+/** With `snapshot`, the members of a LAN pool remember each other through a restart. */
+export type DatacenterOptions = FederationOptions & { readonly snapshot?: boolean }
+
 /** The two nodes of a gateway. In the virtual network, each has its own machine. */
 export interface VirtualGateway {
   lan: FederatedNode
@@ -26,7 +29,7 @@ export interface VirtualDatacenter {
 export async function createDatacenters<Name extends string>(
   net: VirtualNetwork,
   sizes: Readonly<Record<Name, number>>,
-  options: FederationOptions = {},
+  { snapshot = false, ...options }: DatacenterOptions = {},
 ): Promise<Record<Name, VirtualDatacenter>> {
   const places = Object.entries<number>(sizes).flatMap(([region, size]) =>
     Array.from({ length: size }, (_, i) => ({ region, name: `wan-${i}.${region}` })),
@@ -39,6 +42,7 @@ export async function createDatacenters<Name extends string>(
     const lans = await net.createCluster(own.length + 1, (i) => ({
       name: `${name}-${i < own.length ? `gateway-${i}` : 'member'}`,
       region: name,
+      ...(snapshot && { snapshot: '/snapshot' }),
       plugins: pluginsOf(own[i]),
     }))
     const gateways = own.map((wan, i) => ({ wan, lan: lans[i] })) as [VirtualGateway]

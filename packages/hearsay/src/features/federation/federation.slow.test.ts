@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import {
   collect,
   createDatacenters,
+  type DatacenterOptions,
   type FederatedNode,
   type VirtualDatacenter,
   type VirtualGateway,
@@ -10,14 +11,14 @@ import { virtualNetwork } from '../../testing/index.ts'
 import { catalog } from '../catalog/index.ts'
 import { BUILT_IN } from '../rpc/index.ts'
 import { decodeText } from '../../plugin-api/codec.ts'
-import type { FederatedInstances, FederationOptions } from './api.ts'
+import type { FederatedInstances } from './api.ts'
 import { federation } from './index.ts'
 import { CALL, METHODS, OUTCOME } from './wire.ts'
 
 /** The farthest datacenter from `home` has the first name, so that an order by name is wrong. */
 const POSITIONS_MS: Readonly<Record<string, number>> = { home: 0, near: 10, far: 60 }
 
-async function start(sizes: Partial<Record<'home' | 'near' | 'far', number>> = {}, options: FederationOptions = {}) {
+async function start(sizes: Partial<Record<'home' | 'near' | 'far', number>> = {}, options: DatacenterOptions = {}) {
   const regionLatencyMs = (a: string, b: string): number => Math.abs((POSITIONS_MS[a] ?? 0) - (POSITIONS_MS[b] ?? 0))
   const net = virtualNetwork({ regionLatencyMs })
   const datacenters = await createDatacenters(net, { home: 1, near: 1, far: 1, ...sizes }, options)
@@ -256,7 +257,7 @@ describe('a gateway that restarts', () => {
   })
 
   /** Restarts both gateways of `far` with each other as seeds, while the member that has its services is unreachable. */
-  async function restartBoth(options: FederationOptions = {}) {
+  async function restartBoth(options: DatacenterOptions = {}) {
     const { net, asker, far } = await start({ far: 2 }, options)
     far.member.catalog.register({ name: 'replicated', replicate: true })
     far.member.catalog.register({ name: 'fetched' })
@@ -306,6 +307,19 @@ describe('a gateway that restarts', () => {
     expect(findings().join()).toContain('waits for far-member')
     await expect(far.gateways[0].lan.remove('far-member')).rejects.toMatchObject({ code: 'ERR_NO_SUCH_MEMBER' })
     await net.settle(far.gateways[0].lan.remove('far-member', { force: true, prune }))
+    expect(await count()).toBe('0')
+    expect(findings()).toEqual([])
+  })
+
+  test('gateways also name a member that their snapshot lists as failed', async () => {
+    const { net, far, count } = await restartBoth({ snapshot: true })
+    const [{ lan }] = far.gateways
+    const findings = () => far.gateways.flatMap((gateway) => gateway.lan.findings().map(({ message }) => message))
+    await net.advance(30_000)
+    expect(lan.member('far-member')?.status).toBe('failed')
+    expect(await count()).toBe('ERR_NOT_CAUGHT_UP')
+    expect(findings().join()).toContain('waits for far-member')
+    await net.settle(lan.remove('far-member', { force: true }))
     expect(await count()).toBe('0')
     expect(findings()).toEqual([])
   })

@@ -112,7 +112,7 @@ export class ServingGuard {
   #findings(): Finding[] {
     const { host, membership, node } = this.#context
     const names = this.#awaited.filter(
-      (name) => node.member(name) === undefined && !membership.serf.layer.hasLeft(name),
+      (name) => (node.member(name)?.status ?? 'failed') === 'failed' && !membership.serf.layer.hasLeft(name),
     )
     if (names.length === 0 || host.elapsed() - this.#startedAt >= this.#maxWaitMs) return []
     const message = `this gateway has restarted, and waits for ${names.join(', ')} before it serves other datacenters`
