@@ -10,7 +10,7 @@ import { builtScript, inProject } from '../../support/project.ts'
 import type { Check, CheckSize, Report } from '../check.ts'
 
 const MAX_SETUP_LINES = 25
-/** The platforms of a lane run one after another. */
+/** The platforms of a lane run one after another. At full size there is one lane, because each needs a whole core. */
 const LANES = [['kubernetes', 'fly'], ['ecs', 'compose'], ['pm2']]
 const REPLICAS = { small: 2, full: 3 }
 
@@ -53,7 +53,7 @@ export const check: Check = {
           report.expect(problems.length === 0, `${name} had ${problems.length} problems:\n${lines}`)
         }
       }
-      await Promise.all(LANES.map(runLane))
+      await Promise.all((size === 'small' ? LANES : [LANES.flat()]).map(runLane))
       if (size === 'small') return
       await project.run('npm', 'test')
       const { problems } = await deploy(project, 'ecs', 'small', 'outage')
