@@ -9,9 +9,6 @@ import { freePorts } from '../../support/free-ports.ts'
 import { waitUntil } from '../../support/wait-until.ts'
 import type { MemberLine, MemberPlan } from './member.ts'
 
-/** The default of Node.js 20. Later versions let the young generation alone outgrow the limit on memory. */
-const HEAP_FLAG = '--max-semi-space-size=16'
-
 /** The parameters of a large payload run. */
 export interface PayloadPlan {
   readonly bytes: number
@@ -151,7 +148,7 @@ class PayloadCluster {
     return {
       plan,
       reports,
-      process: new TestProcess(process.execPath, [HEAP_FLAG, this.#script, JSON.stringify(plan)], {}, onLine),
+      process: new TestProcess(process.execPath, [this.#script, JSON.stringify(plan)], {}, onLine),
     }
   }
 
