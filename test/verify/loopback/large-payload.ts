@@ -7,7 +7,12 @@ const PLANS: Readonly<Record<'small' | 'full', PayloadPlan>> = {
   small: { bytes: 8 * MIB + 12_345, receivers: 2, timeoutMs: 60_000 },
   full: { bytes: 1024 * MIB, receivers: 10, timeoutMs: 1_200_000 },
 }
-const MAX_MEMORY = 64 * MIB
+/**
+ * How many bytes of unreachable buffers V8 lets accumulate before it collects them. `node:crypto` allocates a buffer for
+ * each record, so a loop that only encrypts grows by 39 MiB on Node.js 20, and by 74 MiB on Node.js 24.
+ */
+const UNCOLLECTED_BYTES = (Number.parseInt(process.versions.node, 10) >= 24 ? 64 : 32) * MIB
+const MAX_MEMORY = UNCOLLECTED_BYTES + 32 * MIB
 
 /** A large payload reaches every receiver intact and in bounded memory, and a killed transfer resumes. */
 export const check: Check = {
