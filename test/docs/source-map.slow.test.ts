@@ -10,7 +10,7 @@ import { rows } from './source-map.ts'
 import { REQUIRED_FUNCTIONS } from './source-map-functions.ts'
 import { bySize } from '../support/size.ts'
 
-/** What a command printed, and the functions that it called. */
+/** A command's output, and the functions that it called. */
 interface Run {
   readonly stdout: string
   readonly called: ReadonlySet<string>

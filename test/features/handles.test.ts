@@ -46,7 +46,7 @@ const PLUGINS = [
 type Node = HearsayNode<typeof PLUGINS>
 type Options = { readonly signal?: AbortSignal }
 
-/** What all handles have in common. */
+/** The interface that all handles share. */
 interface AnyHandle extends AsyncDisposable {
   readonly name: string
   readonly isClosed: boolean

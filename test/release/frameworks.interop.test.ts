@@ -16,7 +16,7 @@ interface Framework {
   /** Its heading in the guide. */
   readonly name: string
   readonly packages: readonly string[]
-  /** What the framework's generator would write. */
+  /** The files that the framework's generator would write. */
   readonly files?: Readonly<Record<string, object>>
   /** The arguments of `node` that start it in development mode. */
   readonly dev: readonly string[]

@@ -4,7 +4,7 @@ import { pushPullIntervalMs, swimOptions } from 'hearsay/unstable'
 import { heapInUse } from '../../../test/support/heap.ts'
 import type { Feature } from './features.ts'
 
-/** What a feature costs in a cluster of one size. Traffic is what is sent, without IP, UDP and TCP headers. */
+/** The cost of a feature in a cluster of one size. Traffic is what is sent, without IP, UDP and TCP headers. */
 export interface Cost {
   /** The memory of the whole simulation, per node. */
   readonly memoryBytes: number

@@ -7,7 +7,7 @@ import { openMesh } from './mesh.ts'
 /** The ways in which the processes exchange messages. Only hearsay and Redis Streams retain them. */
 export type ClientName = 'hearsay' | 'redis' | 'redis-pipelined' | 'redis-streams-tls' | 'nats' | 'floor'
 
-/** What a process connects to. */
+/** The target of a process's connection. */
 export interface Endpoint {
   /** The broker, or else the processes that were started earlier. */
   readonly addresses: readonly string[]

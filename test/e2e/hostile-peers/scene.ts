@@ -19,7 +19,7 @@ import { waitUntil } from '../../support/wait-until.ts'
 import { type Attack, PAGE } from './attacks.ts'
 import { type HostileCatalog, RAW_CATALOG } from './catalogs.ts'
 
-/** What the hostile peer is to the agent. A member also poses as a gateway, and serves the strong store. */
+/** The hostile peer's role. A member also poses as a gateway, and serves the strong store. */
 export type Role = 'member' | 'strict member' | 'datacenter'
 
 const DEADLINE_MS = 45_000

@@ -43,7 +43,7 @@ export interface Warning {
   readonly line: string
 }
 
-/** What a process uses at one moment. */
+/** A process's resource usage at one moment. */
 export type Sample = Readonly<Record<'heap' | 'descriptors' | 'timers' | 'disk', number>>
 
 /** Everything that the clients and the processes reported. */
@@ -61,7 +61,7 @@ export interface History {
   readonly warnings: Warning[]
   /** One sample per fault, for each process that is never restarted. */
   readonly samples: Record<string, Sample[]>
-  /** What the run itself noticed, such as replicas that did not converge. */
+  /** The problems that the run itself noticed, such as replicas that did not converge. */
   readonly problems: string[]
 }
 

@@ -23,7 +23,7 @@ export interface Host {
   readonly port: number
   readonly gossip: string
   process?: TestProcess
-  /** What the load balancer's last probe found. */
+  /** The result of the load balancer's last probe. */
   isReady: boolean
 }
 

@@ -72,7 +72,7 @@ export class Scenario {
     await this.#db.query('ROLLBACK')
   }
 
-  /** Stops all running hosts at once, so that nobody can take their state. */
+  /** Stops all running hosts at once, so that none can hand off its state. */
   async loseState(): Promise<void> {
     const running = this.#deployment.hosts.filter(({ process }) => process?.child.exitCode === null)
     const exits = await Promise.all(running.map((host) => this.#deployment.stop(host)))

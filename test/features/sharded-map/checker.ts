@@ -170,7 +170,7 @@ class Judge {
     return this.#faults.filter(({ kind }) => kinds.includes(kind))
   }
 
-  /** Returns whether all members that survive an outage were paused through it, so that nobody knows what they missed. */
+  /** Returns whether all members that survive an outage were paused through it, so that none knows what they missed. */
   #hasOnlyOlderCopies(outage: Span): boolean {
     const survivors = this.#history.members.flatMap((member, client) =>
       isReady(member, outage.from) && isReady(member, outage.to) ? client : [],
@@ -200,7 +200,7 @@ class Judge {
     )
   }
 
-  /** After a partition, a key has the value of its latest change. A key that nobody has changed keeps its value. */
+  /** After a partition, a key has the value of its latest change. An unchanged key keeps its value. */
   #merge(split: Span, operations: readonly Operation[]): Step {
     const changes = operations.filter((operation) => mayChange(operation) || operation.input.type === 'delete')
     const isLossy = this.#outages.some((outage) => overlap(outage, split))

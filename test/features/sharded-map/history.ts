@@ -1,4 +1,4 @@
-/** What a run tests. */
+/** The configuration of a run. */
 export interface MapSetup {
   /** A sharded map, or a ring with backups whose handler has the same operations, without TTLs and retries. */
   readonly kind: 'map' | 'ring'
@@ -46,7 +46,7 @@ export interface Member {
   end?: 'left' | 'reported' | 'killed'
 }
 
-/** What the harness did, from its start until the members had recovered. */
+/** An action of the harness, from its start until the members had recovered. */
 export interface Fault {
   /** With `delay`, the members stay connected. With `minority`, some member has no quorum. */
   readonly kind: 'crash' | 'pause' | 'partition' | 'minority' | 'delay' | 'reset'
@@ -63,7 +63,7 @@ export interface Side {
   readonly to: number
 }
 
-/** What the clients of one map have done and seen. */
+/** The operations of one map's clients, and their results. */
 export class MapHistory {
   readonly setup: MapSetup
   readonly operations: Operation[] = []

@@ -101,7 +101,7 @@ export async function runPartitions(
       net.crash(node)
     }
     await recover()
-    // Each victim had its own host, so only an operator can tell its crash from a firewall.
+    // Each victim had its own host, so only an operator can distinguish its crash from a firewall.
     if (setup.requireQuorum) for (const { node } of victims) await running[0]?.node.remove(node.name, { prune: true })
     await lasts(() => running.every(({ workload }) => (workload?.lossAt ?? from) >= from), 10 * SECOND)
     for (const { client } of victims) faults.push({ kind: 'crash', client, from, to: net.now })

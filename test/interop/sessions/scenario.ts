@@ -7,7 +7,7 @@ import { tracked } from '../../support/tracked-child.ts'
 import { waitUntil } from '../../support/wait-until.ts'
 import type { Started } from './server-process.ts'
 
-/** What the clients have seen. */
+/** The clients' observations. */
 export interface Observations {
   requests: number
   logouts: number

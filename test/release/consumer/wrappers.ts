@@ -13,7 +13,7 @@ import {
 } from 'typescript/unstable/sync'
 import { inProject, PROJECT } from '../../support/project.ts'
 
-/** The compiler infers these functions' results anew, so it has to name each parameter type and return type. */
+/** The compiler infers these functions' results again, so it has to name each parameter type and return type. */
 const PRELUDE = `
 declare function wrap<A extends readonly unknown[], R>(wrapped: (...args: A) => R): (...args: A) => R
 declare function expand<T>(value: T): T extends unknown ? { [K in keyof T]: T[K] } : never

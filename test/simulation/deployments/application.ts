@@ -21,7 +21,7 @@ export const applicationPlugins = (): Plugins => [store(), shardedMap(), ...shar
 
 export type ApplicationNode = HearsayNode<Plugins>
 
-/** What the processes of a run have done and seen. */
+/** The operations of a run's processes, and their results. */
 export interface History {
   readonly applications: Application[]
   /** The keys of the acknowledged writes, each with the time of its acknowledgment. */

@@ -23,7 +23,7 @@ export interface Layout {
   readonly seed: number
   readonly platform: Platform
   readonly seeds: (typeof SEEDS)[Platform][number]
-  /** The first number of replicas. It is also the option `expected`, which nobody updates. */
+  /** The first number of replicas. It is also the option `expected`, which is never updated. */
   readonly size: number
   readonly hasSnapshot: boolean
   readonly isDurable: boolean

@@ -55,7 +55,7 @@ const hasListedNamesake: Excuse = ({ processes, timeline }, process, { at }) =>
     (other) => other !== process && other.name === process.name && timeline.around(other, at, at).length > 0,
   )
 
-/** Returns whether a process has ended at or after `since`, and some member could not tell that from a partition. */
+/** Returns whether a process has ended at or after `since`, and that looked like a partition to some member. */
 function endedInSilence(
   { timeline, processes }: Pick<History, 'timeline' | 'processes'>,
   process: Process,

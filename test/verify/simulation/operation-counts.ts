@@ -13,7 +13,7 @@ const KINDS = ['datagrams', 'writes', 'bytes', 'timers'] as const
 const TOLERANCE = { share: 0.1, amount: 0.05 }
 const PAYLOAD = new Uint8Array(1024)
 
-/** What all nodes together ask of their hosts. `timers` includes the callbacks that wait for the next turn. */
+/** The calls of all nodes to their hosts. `timers` includes the callbacks that wait for the next turn. */
 type Counts = Record<(typeof KINDS)[number], number>
 
 /**

@@ -30,7 +30,7 @@ export interface DnsOptions {
   readonly onlyPassing?: boolean | undefined
   /**
    * The maximum number of UDP queries per second from one network (/24 for IPv4, /56 for IPv6). Above the limit,
-   * clients are told to retry over TCP. Loopback is not limited. Default: 1000.
+   * clients are asked to retry over TCP. Loopback is not limited. Default: 1000.
    */
   readonly rateLimit?: number | undefined
   /**

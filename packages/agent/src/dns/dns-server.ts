@@ -18,7 +18,7 @@ export interface DnsStats {
   readonly responses: Record<'udp' | 'tcp', Partial<Record<DnsStatus, number>>>
   /** The number of responses that omitted records for lack of space. */
   truncated: number
-  /** The number of UDP queries that exceeded the rate limit. Their clients were told to retry over TCP. */
+  /** The number of UDP queries that exceeded the rate limit. Their clients were asked to retry over TCP. */
   rateLimited: number
   /**
    * The number of drops, by reason. `not_a_query` counts packets that were not valid queries. `send_failed` counts

@@ -2,7 +2,7 @@ import { escapeForTerminal } from 'hearsay-common'
 import { inheritedEnvironment } from 'hearsay-common/node'
 import type { HandlerEvent } from './handler-event.ts'
 
-/** What a handler is told about the agent. */
+/** The details of the agent that a handler receives. */
 export interface HandlerAgent {
   readonly name: string
   readonly tags: Readonly<Record<string, string>>

@@ -12,7 +12,7 @@ export interface RpcRequest {
   readonly seq: number
   /**
    * The requested command, or undefined if it is unknown. Parsing cannot continue after an unknown command, because the
-   * reader cannot tell whether a body follows.
+   * reader cannot determine whether a body follows.
    */
   readonly command: RpcCommand | undefined
   readonly body: object

@@ -28,7 +28,7 @@ export function readDefinitions(settings: SettingsMap): Pick<ServiceOptions, 'se
 interface Entry {
   readonly key: string
   readonly document: { readonly json: string; readonly origin: string }
-  /** What the entry defines, as in `service "web"`: itself, and then the checks in it. */
+  /** The entry's definitions, as in `service "web"`: itself, and then the checks in it. */
   readonly ids: readonly string[]
   readonly checks: readonly Check[]
 }

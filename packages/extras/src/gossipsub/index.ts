@@ -30,7 +30,7 @@ export interface GossipsubApi {
 
 /**
  * Adds `node.gossipsub`: pub/sub with validation and peer scoring (GossipSub v1.2; Vyzovitis et al., 2020). Only
- * members with this plugin take part, and only the subscribers of a topic carry its messages.
+ * members with this plugin participate, and only the subscribers of a topic carry its messages.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
  * @example

@@ -11,7 +11,7 @@ import type { SeedSource } from '../host/seed-source.ts'
 import type { Plugin } from '../node/plugin.ts'
 import { discoveryError } from './discovery/discovery-error.ts'
 
-/** How often a worker makes sure that nobody has removed its file with the other temporary ones. */
+/** How often a worker checks that a cleanup of temporary files has not removed its file. */
 const CHECK_MS = 1000
 
 /**

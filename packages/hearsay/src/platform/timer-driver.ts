@@ -102,7 +102,7 @@ export class TimerDriver {
   }
 
   /**
-   * Like {@link handleInput}, but for a datagram. Also counts the datagrams in this event loop turn, to tell whether
+   * Like {@link handleInput}, but for a datagram. Also counts the datagrams in this event loop turn, to detect whether
    * more datagrams may be waiting in the socket.
    */
   handleDatagram(handler: () => void): void {

@@ -46,7 +46,7 @@ describe('a violated invariant', () => {
     await expect(node.leave()).rejects.toMatchObject({ code: 'ERR_CLOSED', cause: VIOLATION })
   })
 
-  it('is printed if nobody listens', async () => {
+  it('is printed if there is no listener', async () => {
     const emitWarning = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
     const node = await createNode({ bind: '127.0.0.1:0', plugins: [books] })
     expect(() => node.violate()).toThrow()

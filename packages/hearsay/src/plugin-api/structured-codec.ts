@@ -73,7 +73,7 @@ export interface DecodeLimits {
 
 const UNLIMITED: DecodeLimits = { values: Infinity, objects: Infinity, names: Infinity }
 
-/** What has been decoded so far. */
+/** The state of a decoding in progress. */
 interface Usage {
   readonly max: DecodeLimits
   values: number

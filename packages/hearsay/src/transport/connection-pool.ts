@@ -38,7 +38,7 @@ const MAX_SEEN_HANDSHAKES = 4096
 /** How long to wait before redialing a peer that does not support persistent connections. */
 const UNSUPPORTED_RETRY_MS = 60_000
 /**
- * A hello message starts with either a token or an instance id. To tell the two apart, this number is added to every
+ * A hello message starts with either a token or an instance id. To distinguish them, this number is added to every
  * token. The number is larger than any instance id.
  */
 const TOKEN_MARKER = 2 ** 48

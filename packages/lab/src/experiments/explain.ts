@@ -64,7 +64,7 @@ function plotOf({ plot, isShare, against, rows }: Summary, result: FinishedExper
   return { title: plot, xLabel: '', yLabel: '', series: series.filter(({ points }) => points.length > 0) }
 }
 
-/** What a failed claim means, with the most serious kind first. */
+/** The meanings of a failed claim, with the most serious kind first. */
 const FAILURES: readonly (readonly [ClaimKind, string])[] = [
   ['guarantee', 'This run breaks a guarantee.'],
   ['published', 'This run disagrees with the paper.'],

@@ -79,8 +79,8 @@ export const SUMMARIES: Readonly<Record<string, Summary>> = {
   'rumor-layer-demers': { ...DEMERS, question: "How many sites does hearsay's rumor plugin miss?" },
   'spreading-rounds': { ...ROUNDS, question: 'How many rounds of random calls does it take to inform every node?' },
   'rumor-layer-rounds': { ...ROUNDS, question: "How many rounds does hearsay's rumor plugin need to inform all?" },
-  'karp-median-counter': { ...MEDIAN_COUNTER, question: 'Can nodes tell by themselves when to stop a rumor?' },
-  'rumor-layer-median-counter': { ...MEDIAN_COUNTER, question: "Can hearsay's rumor plugin tell when to stop?" },
+  'karp-median-counter': { ...MEDIAN_COUNTER, question: 'Can nodes decide by themselves when to stop a rumor?' },
+  'rumor-layer-median-counter': { ...MEDIAN_COUNTER, question: "Can hearsay's rumor plugin decide when to stop?" },
   'infect-and-die': { ...INFECT_AND_DIE, question: 'If each node passes a message on only once, who gets it?' },
   'rumor-layer-infect-and-die': {
     ...INFECT_AND_DIE,
@@ -437,7 +437,7 @@ export const SUMMARIES: Readonly<Record<string, Summary>> = {
   'death-certificates': {
     question: 'Does a deleted key come back when a node that missed the deletion returns?',
     background:
-      'A replica cannot tell a key that it deleted from one that it has not received yet, unless it keeps a record of the deletion: a tombstone, or death certificate.',
+      'A replica cannot distinguish a key that it deleted from one that it has not received yet, unless it keeps a record of the deletion: a tombstone, or death certificate.',
     answer:
       'If no node has kept a record of the deletion, {without|%} of the keys come back. If even one node has, {one-site|%} do. hearsay adds a safeguard for records that have expired: it sets doubtful keys aside, and {expired|%} come back.',
     plot: 'Deleted keys that come back (%)',
@@ -570,10 +570,10 @@ export const SUMMARIES: Readonly<Record<string, Summary>> = {
     ],
   },
   'gossipsub-dont-want': {
-    question: 'How many duplicates are avoided if nodes tell their peers which messages they already have?',
+    question: 'How many duplicates are avoided if nodes announce which messages they already have?',
     background: MESH,
     answer:
-      'Telling the peers avoids {duplicates saved, large|%} of the duplicates of 128 KiB messages, and {duplicates saved, small|%} for small ones, where nodes do not tell. The slower deliveries take {p95, large, times|%} of their former time.',
+      'Announcing them avoids {duplicates saved, large|%} of the duplicates of 128 KiB messages, and {duplicates saved, small|%} for small ones, which are not announced. The slower deliveries take {p95, large, times|%} of their former time.',
     plot: 'Duplicates avoided (%)',
     isShare: true,
     against: 'required',

@@ -32,7 +32,7 @@ export interface EndpointMembers extends Pick<PeerSampler, 'sample'> {
 /** The status of an endpoint, as seen by this node. */
 export type EndpointStatus = 'live' | 'unreachable' | 'gone'
 
-/** What this node tracks locally about a remote endpoint. */
+/** This node's local state for a remote endpoint. */
 interface PeerState {
   detector: EndpointDetector
   isLive: boolean

@@ -122,7 +122,7 @@ export class HearsayPubSub<Events extends object = Record<string, unknown>>
   }
 
   /**
-   * Subscribes to a trigger, and calls a function with each payload. The function is not told about missed payloads;
+   * Subscribes to a trigger, and calls a function with each payload. The function is not notified of missed payloads;
    * listen for the `gap` event to detect them.
    *
    * @returns The id to pass to {@link unsubscribe}.

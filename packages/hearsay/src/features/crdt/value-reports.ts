@@ -24,7 +24,7 @@ export function rejectedFinding(name: string, peer: string, { cause, reason }: V
 }
 
 /**
- * Describes an escrow counter's stranded units. Nobody can spend them, because the replicas that hold them have stopped
+ * Describes an escrow counter's stranded units. They cannot be spent, because the replicas that hold them have stopped
  * or are unreachable.
  */
 export function strandedFinding(name: string, stranded: readonly RightsHolder[]): Finding {

@@ -69,7 +69,7 @@ export interface PayloadsStats {
 
 /**
  * Adds peer-to-peer transfers for data that is too large for a message, such as files. Only members with this plugin
- * take part.
+ * participate.
  *
  * @example
  * import { payloads } from 'hearsay/plugins'

@@ -51,12 +51,12 @@ export interface RingContext {
   readonly log: (fields: object, message: string) => void
 }
 
-/** Like `invariant()`, for code that may run in a promise callback. It stops the node whoever catches the error. */
+/** Like `invariant()`, for code that may run in a promise callback. It stops the node even if the error is caught. */
 export function invariantOf(ring: Pick<RingContext, 'run'>, condition: boolean, rule: string): asserts condition {
   if (!condition) ring.run(() => invariant(condition, rule))
 }
 
-/** Lets work run that nobody awaits. A violation in it has stopped the node, and must not also end the process. */
+/** Runs work that is not awaited. A violation in it has stopped the node, and must not also end the process. */
 export function inBackground(work: Promise<void>): void {
   work.catch((error: unknown) => {
     if (!(error instanceof InvariantViolation && error.hasStoppedNode)) throw error

@@ -23,7 +23,7 @@ interface Batch {
   readonly outcomes: Promise<Uint8Array>
 }
 
-/** What a {@link HandoffSender} needs from its ring. */
+/** The parts of a ring that a {@link HandoffSender} uses. */
 interface SenderOwner {
   readonly states: KeyStates | undefined
   onProgress(): void

@@ -30,7 +30,7 @@ export const SERVICE: unique symbol = Symbol('service')
 
 /** Describes a feature that serves its own requests from a ring's encoded copies, instead of `handle` and `state`. */
 export interface Service {
-  /** What the application has opened, such as `sharded map "sessions"`. */
+  /** The object that the application has opened, such as `sharded map "sessions"`. */
   readonly subject: string
   readonly report: Pick<UnconfirmedState, 'kind' | 'name'>
   readonly maxBytes: () => number

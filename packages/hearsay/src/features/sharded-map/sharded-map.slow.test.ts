@@ -193,7 +193,7 @@ describe('a sharded map in a partition', () => {
     await all((key) => map.set(key, 'old'))
     net.partition([lone.node], [members[1].node, members[2].node])
     await net.advance(15_000)
-    /** What the lone side and then the other side do to a key, and the result. */
+    /** The operations on a key by the lone side and then by the other side, and the result. */
     const cases = [
       [undefined, undefined, 'old'],
       ['set', undefined, 'first'],

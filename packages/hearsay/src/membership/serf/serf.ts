@@ -96,7 +96,7 @@ export class Serf implements Layer<SerfMessage> {
   readonly #pruned = new PrunedNames()
   /**
    * Events and queries that are held back until this node's first join is answered. The answer carries the cluster's
-   * Lamport clocks. The node needs those clocks to tell whether a held message predates the join.
+   * Lamport clocks. The node needs those clocks to decide whether a held message predates the join.
    */
   #held: HeldMessage[] | undefined
   #hasKnownMember = false
@@ -106,7 +106,7 @@ export class Serf implements Layer<SerfMessage> {
   #resumed: { readonly event: number; readonly query: number } | undefined
   #lastDirectSendAt = Number.NEGATIVE_INFINITY
   #leaving: 'no' | 'intent' | 'membership' | 'done' = 'no'
-  /** How long this node keeps responding after it has left. A node without live peers has nobody to wait for. */
+  /** How long this node keeps responding after it has left. A node without live peers does not wait. */
   #propagateMs = 0
 
   /**
@@ -205,7 +205,7 @@ export class Serf implements Layer<SerfMessage> {
   }
 
   /**
-   * Sets a failed member's status to `left`, which stops reconnect attempts. If the member is in fact still running, it
+   * Sets a failed member's status to `left`, which stops reconnect attempts. If the member is still running, it
    * refutes this status. With `prune`, the member is also deleted from the table once it is gone.
    * @param onSent - Called once the broadcast has been sent.
    */

@@ -84,7 +84,7 @@ export class ServerDrain {
    * that had not finished when `signal` was aborted.
    *
    * The order matters. A client reconnects after `Connection: close`, and the kernel resets a connection that arrives
-   * just before the listening socket closes. Unlike a refusal, a reset does not tell the client that it can retry.
+   * just before the listening socket closes. Unlike a refusal, a reset does not show that a retry is safe.
    *
    * @param subscriptionsEnd - Ends the wait for event streams that answer a GET request. They may be endless, and their
    *   clients reconnect. It also ends the wait for clients that are slow to send headers, or to close a connection.
@@ -169,7 +169,7 @@ export class ServerDrain {
     await this.#waitForSockets(signal)
   }
 
-  /** Whether an earlier response has told the client that this request will not run (RFC 9112, section 9.6). */
+  /** Whether an earlier response has informed the client that this request will not run (RFC 9112, section 9.6). */
   #isTooLate(request: IncomingMessage): boolean {
     if (!this.#isDraining || this.#byMessage.has(request)) return false
     const earlier = this.#lastResponses.get(request.socket)

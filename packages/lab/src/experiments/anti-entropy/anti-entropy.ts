@@ -65,7 +65,7 @@ async function run(context: RunContext): Promise<Measurements> {
   }
 }
 
-/** Returns the size on the wire, with the header that a node adds to tell its stores apart. */
+/** Returns the size on the wire, with the header that a node adds to distinguish its stores. */
 function sizeOf(message: Message): number {
   const withHeader = { store: 0, status: 0, ...message }
   return WIRE.sizeOf(envelope(STORE_PROTOCOL as Protocol, withHeader))

@@ -18,7 +18,7 @@ const MEASURED = 'var(--measured, #0b4aa2)'
 const PUBLISHED = 'var(--published, #8a4500)'
 const FAILS = 'var(--fails, #a3160d)'
 const COLORS = [MEASURED, 'var(--accent, #c96a00)', 'var(--passes, #14632f)', FAILS, 'var(--open, #4d4a7a)', QUIET]
-/** The marker shapes for curves, so that curves can be told apart without color. */
+/** The marker shapes for curves, so that curves can be distinguished without color. */
 const SYMBOLS = ['circle', 'rect', 'triangle', 'diamond', 'emptyCircle', 'emptyRect', 'emptyTriangle']
 
 const WIDTH = 720

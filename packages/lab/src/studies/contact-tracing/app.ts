@@ -167,7 +167,7 @@ export function attach(phone: Phone, node: HearsayNode): (member: string) => Con
   return (member) => (method, payload) => node.request(member, `tracing.${method}`, payload)
 }
 
-/** Signs a patient's keys with the health authority's private key, so that nobody can spread false alarms. */
+/** Signs a patient's keys with the health authority's private key, so that alarms cannot be forged. */
 export function certify(keys: readonly Buffer[], authority: KeyObject): Buffer {
   return Buffer.concat(keys.flatMap((key) => [key, sign(null, key, authority)]))
 }

@@ -23,7 +23,7 @@ export abstract class Interest {
 
 /** Decides when a node stops spreading a rumor. */
 export interface StoppingRule {
-  /** Whether a receiver must tell the sender which rumors were new. */
+  /** Whether a receiver must report to the sender which rumors were new. */
   readonly needsFeedback: boolean
   /** Whether two peers must still exchange a rumor's counters when both peers already know the rumor. */
   readonly needsStates: boolean

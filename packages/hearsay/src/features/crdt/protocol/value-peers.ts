@@ -13,7 +13,7 @@ const MAX_PEERS = 32
 const MAX_ACTIVE_PEERS = 1024
 
 /**
- * What the local replica knows about one peer's replica. All sequence numbers in this class were issued by the local
+ * The local replica's view of one peer's replica. All sequence numbers in this class were issued by the local
  * replica.
  */
 export class ValuePeer {

@@ -21,7 +21,7 @@ export interface PartitionView<P = string> {
    * members that were just getting their votes have cost the majority, they count too.
    */
   readonly members: number
-  /** The unreachable members. They may have crashed or be behind a partition; this node cannot tell which. */
+  /** The unreachable members. They may have crashed or be behind a partition; both look the same to this node. */
   readonly missing: readonly P[]
   /** The broken links. The members at both ends of each link are still reachable. */
   readonly brokenLinks: readonly BrokenLink<P>[]

@@ -104,7 +104,7 @@ interface Cursor {
   ticks: number
 }
 
-/** What the publisher needs from this node's subscriber. */
+/** The parts of this node's subscriber that the publisher uses. */
 interface Received {
   dependenciesOf(topic: string): readonly Dependency[]
   activePublishers(topic: string, withinMs: number): number
@@ -365,7 +365,7 @@ export class Publisher {
   }
 
   /**
-   * Starts leaving: asks the subscribers for acknowledgments. Each subscriber that acknowledges is told that no more
+   * Starts leaving: asks the subscribers for acknowledgments. Each subscriber that acknowledges learns that no more
    * messages will follow.
    */
   leave(): void {
@@ -586,7 +586,7 @@ export class Publisher {
     this.#topics = this.#topics.length < MAX_FILTER_HASHES ? [...this.#topics, hash] : undefined
     if (this.#version === 0) return this.discover()
     this.#version++
-    // The others are told with the next batch, which a process that exits now never sends.
+    // The others are notified with the next batch, which a process that exits now never sends.
     for (const peer of this.#context.peers.sample(WITNESSES)) {
       const member = this.#members.get(peer)
       if (member !== undefined) this.#greet(member)

@@ -22,7 +22,7 @@ export class SubscriptionAnnouncer {
   readonly #topics: ReadonlyMap<string, unknown>
   readonly #recipients = new Map<PeerId, Recipient>()
   /**
-   * The members that have not yet told this node whether they are publishers. The value is the number of ticks since
+   * The members that have not yet reported whether they are publishers. The value is the number of ticks since
    * this node asked.
    */
   readonly #asked = new Map<PeerId, number>()

@@ -32,7 +32,7 @@ const WATCHERS = { recent: 8, later: 3, recentMs: 300_000 } as const
 /** For how long the members that have left are invited back, and how many of the latest. */
 const DEPARTED = { forMs: 120_000, max: 8 } as const
 
-/** What a node has found at the address of a seed. See README.md. */
+/** The result of contacting a seed. See README.md. */
 export interface Outcome {
   readonly address: string
   readonly status: 'self' | 'member' | 'absent' | 'foreign' | 'silent' | 'unusable' | 'pending'
@@ -40,7 +40,7 @@ export interface Outcome {
   readonly reason?: string
 }
 
-/** What a node knows before it starts. */
+/** The inputs that a node has before it starts. */
 export interface StartupOptions {
   /** This node's address. */
   readonly self: string
@@ -57,7 +57,7 @@ export interface StartupOptions {
 
 /** The world around a {@link Startup}. No method calls back before it has returned. */
 export interface StartupEnv {
-  /** A monotonic clock that stands still while the process is paused, and so answers nobody. */
+  /** A monotonic clock that stands still while the process is paused and cannot respond. */
   now(): number
   random(): number
   schedule(delayMs: number, action: () => void): () => void
@@ -461,7 +461,7 @@ export class Startup {
       this.#after('watch', this.#tickMs, () => this.#onTick())
   }
 
-  /** Pings are cheaper than rounds. The ticks end when all seeds are members, and nobody has left. */
+  /** Pings are cheaper than rounds. The ticks end when all seeds are members, and no member has left. */
   #onTick(): void {
     const env = this.#env
     const now = env.now()

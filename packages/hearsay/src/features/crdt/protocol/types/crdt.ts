@@ -57,7 +57,7 @@ export interface CrdtState<Self> {
   compact?(own: Self): Self
   /**
    * Returns whether merging `other` would change nothing. Only strict mode uses this method. Implement it only if the
-   * return value of `merge` does not reliably tell whether the state changed.
+   * return value of `merge` does not reliably indicate whether the state changed.
    */
   includes?(other: Self): boolean
 }

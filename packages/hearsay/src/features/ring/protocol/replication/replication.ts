@@ -231,7 +231,7 @@ export class Replication {
   }
 
   /**
-   * Takes no part in any further view, and returns the shards of which this node was the last owner that is left. No other
+   * Joins no further view, and returns the shards of which this node was the last owner that is left. No other
    * member returns the same ones. A new owner waits until this node has closed.
    * @param withBackups - Whether to return all copies, because their owners may be gone without this node knowing.
    */

@@ -105,7 +105,7 @@ export class StoreReplica implements Layer<StoreMessage> {
   readonly #conditions = new ConditionWaiters()
   /** The action to run when the flush timer fires. Set by `#deferByTimer`. */
   #deferred = (): void => {}
-  /** The peers that have asked this replica to pull. Nobody else may have their records, so those are pushed on. */
+  /** The peers that have asked this replica to pull. They may hold the only copies, so their records are pushed on. */
   readonly #handingOver = new Set<PeerId>()
   #settledAt: number
   #isExpiring = false

@@ -105,7 +105,7 @@ export class HyParView implements Layer<HyParViewMessage>, PeerSampler {
   }
 
   /**
-   * Call this when `from` sends a message that only a neighbor should send. If `from` is not a neighbor, it is told to
+   * Call this when `from` sends a message that only a neighbor should send. If `from` is not a neighbor, it is asked to
    * disconnect.
    */
   reportActive(from: PeerId): void {
