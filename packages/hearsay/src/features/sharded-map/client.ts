@@ -391,10 +391,12 @@ export class MapClient {
     this.#isWatching = false
   }
 
-  #cancel(call: Call, error: Error): void {
-    const { request } = call
+  #cancel(call: Call, error: HearsayError): void {
+    const { request, operation } = call
     this.#end(call, error)
-    if (request?.calls === 0) this.#finish(request)
+    // This code promises that the write never runs, so the other calls go on in a request without it.
+    const isWithdrawn = error.code === 'ERR_EMPTY_RING' && !isRead(operation)
+    if (request !== undefined && (request.calls === 0 || isWithdrawn)) this.#finish(request)
     else this.#waiters.notify()
   }
 
@@ -434,11 +436,11 @@ export class MapClient {
     if (this.#waiters.size > 0) this.#waiters.notify()
   }
 
-  #timeout({ request }: Call, timeoutMs: number): Error {
+  #timeout({ request }: Call, timeoutMs: number): HearsayError {
     const { context, isCutOff } = this.#ring
     const { ownership } = context
     const [asked] = request?.attempts ?? []
-    if (request?.calls === 1 && asked === undefined) {
+    if (asked === undefined) {
       if (!ownership.hasJoined) return this.#error('ERR_EMPTY_RING', NOT_JOINED)
       if (ownership.placement.candidates.length === 0 && ownership.isReady)
         return this.#definite(request, emptyRing(context))
@@ -452,8 +454,8 @@ export class MapClient {
   }
 
   /** Returns an error which says that nothing has changed, unless an earlier attempt may have run. */
-  #definite({ isRetry }: Request, error: Error): Error {
-    return isRetry
+  #definite<E extends Error>(request: Request | undefined, error: E): E | HearsayError {
+    return request?.isRetry === true
       ? this.#error('ERR_MEMBER_LOST', `may have run, and cannot be retried: ${error.message}`, error)
       : error
   }

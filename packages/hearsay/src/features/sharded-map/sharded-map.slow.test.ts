@@ -24,6 +24,18 @@ describe('a sharded map', () => {
     expect(await net.settle(poll())).toBe(true)
   })
 
+  it('says that concurrent operations have not run if the node has not joined, and never runs them', async () => {
+    const { net, members, add } = await start(1)
+    const { node, map } = await add({}, { join: '10.9.9.9' })
+    // The first is alone in its request, the second is still queued, and the third shares a request with the last.
+    const early = [200, 100, 300].map((timeoutMs) => map.increment('k', 1, { timeoutMs }).catch(({ code }) => code))
+    const last = map.increment('k')
+    expect(await net.settle(Promise.all(early))).toEqual(['ERR_EMPTY_RING', 'ERR_EMPTY_RING', 'ERR_EMPTY_RING'])
+    await net.settle(node.join(members[0].node.address))
+    await net.settle(last)
+    expect(await net.settle(map.get('k'))).toBe(1)
+  })
+
   it('shows every write on all members at once', async () => {
     const { net, members } = await start(3)
     const [{ map: a }, { map: b }] = members
