@@ -22,3 +22,22 @@ it('finds a restarted seed while probes wait for a frozen member', async () => {
     expect(reopened.get('k')?.text).toBe('v')
   }
 })
+
+it.each([
+  ['label', { label: 'other' }],
+  ['key', { key: btoa('0123456789abcdef') }],
+])('keeps looking for a seed while a node with another %s has its address', async (_, foreign) => {
+  for (let seed = 1; seed <= 3; seed++) {
+    const net = virtualNetwork({ seed, plugins: [store()] })
+    const first = await net.createNode({ name: 'seed', join: 'seed' })
+    const flags = await (await net.createNode({ join: 'seed' })).store('flags')
+    await net.settle(flags.ready().then(() => flags.set('k', 'v')))
+    await net.settle(first.leave())
+    const stranger = await net.restart(first, foreign)
+    await net.advance(150_000) // until the seed is no longer invited back
+    net.crash(stranger)
+    const reopened = await (await net.restart(stranger, { label: undefined, key: undefined })).store('flags')
+    await net.settle(reopened.ready())
+    expect(reopened.get('k')?.text).toBe('v')
+  }
+})

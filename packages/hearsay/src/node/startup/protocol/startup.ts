@@ -115,7 +115,7 @@ export class Startup {
   readonly #timers = new Map<string, () => void>()
   readonly #lookups: Lookup[]
   readonly #outcomes = new Map<string, Outcome>()
-  /** When some process last answered at an address. A seed behind NAT or a load balancer is never a member's address. */
+  /** When a member last answered at an address. A seed behind NAT or a load balancer is never a member's address. */
   readonly #answeredAt = new Map<string, number>()
   /** The {@link distance} that each waiting peer has reported. */
   readonly #waiting = new Map<string, number>()
@@ -244,7 +244,7 @@ export class Startup {
   onOutcome(outcome: Outcome, startedAt: number): void {
     const { address, status } = outcome
     this.#outcomes.set(address, outcome)
-    if (status !== 'absent' && status !== 'silent') this.#answeredAt.set(address, startedAt)
+    if (status === 'member' || status === 'self') this.#answeredAt.set(address, startedAt)
     this.#onProgress()
   }
 
