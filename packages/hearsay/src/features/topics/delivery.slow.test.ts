@@ -162,6 +162,26 @@ describe('a subscriber that was away', () => {
     expect([lines, other.lines]).toEqual([['unconfirmed job ?'], []])
   })
 
+  it('gets the message of a publisher that has come and gone, although it has declared no member failed', async () => {
+    const net = virtualNetwork()
+    const [a, b] = (await cluster(net, 2)) as Three
+    const away = await net.createNode({ join: a.address, pauseToleranceMs: MINUTE })
+    const { lines } = subscribe(away)
+    subscribe(b)
+    await net.advance(5000)
+    net.partition([a, b], [away])
+    await net.until(() => a.member(away.name)?.status === 'failed', MINUTE)
+    const publisher = await net.createNode({ join: a.address })
+    net.partition([publisher], [away])
+    await publish(net, publisher, 'missed', 1000)
+    await net.settle(publisher.leave())
+    await net.advance(5000)
+    expect(away.members().map(({ status }) => status)).not.toContain('failed')
+    net.heal()
+    await net.advance(MINUTE)
+    expect(lines[0]).toBe('missed')
+  })
+
   it('gets a second gap if the publisher went on after the first, and then crashed', async () => {
     const net = virtualNetwork()
     const [a, b, c] = (await cluster(net, 3)) as Three

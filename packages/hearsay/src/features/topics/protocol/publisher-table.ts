@@ -194,8 +194,8 @@ export class PublisherTable {
     if (publisher !== undefined) this.#witness(publisher, peer, state === 'left')
   }
 
-  /** Asks peers which publishers have departed. This node may have missed departures while it was paused. */
-  onPause(): void {
+  /** Asks peers which publishers have departed. This node misses departures while it is paused or unreachable. */
+  catchUp(): void {
     for (const peer of this.#context.peers.sample(MAX_PULLS)) this.#pull(peer)
   }
 

@@ -423,7 +423,7 @@ export class Subscriber implements PublisherListener {
   onPause(ms: number): void {
     const to = this.#context.clock()
     this.#pause = { from: to - ms, to }
-    this.publishers.onPause()
+    this.publishers.catchUp()
   }
 
   /** Answers a request from another subscriber, using the messages that this node has received from the publisher. */
