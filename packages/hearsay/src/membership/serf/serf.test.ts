@@ -106,6 +106,17 @@ describe('a removed member', () => {
     expect([sentIntents, sentTags(n).includes(SERF_TAGS.leaveIntent)]).toEqual([1, true])
   })
 
+  it('is also removed by a peer that has seen a later join', () => {
+    const [n, peer] = [node(), node()]
+    for (const each of [n, peer]) for (const [i, name] of ['a', 'b'].entries()) alive(each, name, i + 1)
+    joinIntent(peer, 'a', n.serf.clocks.member + 5)
+    for (const each of [n, peer]) dead(each, 'a', 'x')
+    n.serf.remove('a', true, () => {})
+    for (const part of n.env.takeSent().flatMap(({ message }) => partsOf(message)))
+      if (part.tag === SERF_TAGS.leaveIntent) peer.stack.onMessage(2 as PeerId, part)
+    expect(peer.serf.member('a')).toBeUndefined()
+  })
+
   it('is deleted once it is gone if it was pruned while leaving', () => {
     const n = node()
     alive(n, 'a', 1)
@@ -148,7 +159,7 @@ describe('a pruned member', () => {
   it('returns after a join intent, a higher incarnation or an ack', () => {
     const joined = pruner()
     alive(joined, 'a', 1)
-    joinIntent(joined, 'a', 50)
+    joinIntent(joined, 'a', joined.serf.clocks.member)
     const raised = pruner()
     alive(raised, 'a', 1, 4)
     const answers = pruner()
@@ -166,7 +177,7 @@ describe('a pruned member', () => {
       return sent.filter(({ tag }) => tag === SERF_TAGS.leaveIntent)
     }
     expect(sentIntents(stateOf({ b: 1, a: 0 }))).toEqual([expect.objectContaining({ node: 'a', prune: true })])
-    expect([sentIntents(stateOf({ b: 1 })), sentIntents(stateOf({ b: 1, a: 60 }))]).toEqual([[], []])
+    expect([sentIntents(stateOf({ b: 1 })), sentIntents(stateOf({ b: 1, a: n.serf.clocks.member }))]).toEqual([[], []])
   })
 })
 

@@ -43,6 +43,11 @@ const DIRECT_FANOUT = 16
  * long ago, the event spreads by gossip alone.
  */
 const DIRECT_SEND_GAP_MS = 20
+/**
+ * How far a removal advances the member clock. After a partition, this node's clock lags until its next push-pull, and
+ * peers ignore a removal that is older than the member's last join.
+ */
+const REMOVAL_LEAD = 100
 /** The size of memberlist's type byte, which precedes a Serf message. */
 const USER_BYTE = 1
 /** The maximum number of events and queries that are held back until this node's first join is answered. */
@@ -210,6 +215,7 @@ export class Serf implements Layer<SerfMessage> {
    * @param onSent - Called once the broadcast has been sent.
    */
   remove(node: string, prune: boolean, onSent: () => void): void {
+    this.#memberClock.witness(this.#memberClock.time + REMOVAL_LEAD)
     const intent: LeaveIntent = { tag: SERF_TAGS.leaveIntent, ltime: this.#memberClock.tick(), node, prune }
     this.#applyLeave(intent)
     if (!this.#options.enabled || this.#membership.liveCount <= 1) return onSent()
