@@ -105,7 +105,11 @@ export async function runScenario(backend: 'hearsay' | 'redis', rounds: number):
       const mayHaveForgotten = !isDeploying || sentAt < deployedAt
       const lowest =
         (mayHaveForgotten ? answers.findLast(({ at }) => at < killedAt - FORGOTTEN_MS) : answers.at(-1))?.count ?? 0
-      if (count <= lowest || count > last + 1 + uncertain) seen.problems.push(`a count went from ${last} to ${count}`)
+      if (count <= lowest || count > last + 1 + uncertain) {
+        const [tookMs, sinceKillMs] = [sentAt, killedAt].map((at) => Math.round(performance.now() - at))
+        const when = isDeploying ? 'during a deploy' : `${sinceKillMs} ms after the latest kill`
+        seen.problems.push(`a count went from ${last} to ${count} ${when}, in a request of ${tookMs} ms`)
+      }
       uncertain -= Math.max(0, count - last - 1)
       answers = [...answers.filter((answer) => answer.count < count), { at: performance.now(), count }]
     }
