@@ -43,8 +43,7 @@ export async function runScenario(backend: 'hearsay' | 'redis', rounds: number):
   const seen: Observations = { requests: 0, logouts: 0, problems: [], slowestMs: 0, anonymous: 0 }
   const children: ChildProcess[] = []
   const servers: Server[] = []
-  let killedAt = -Infinity
-  let deployedAt = 0
+  const kills: number[] = []
   let isDeploying = false
   const start = async (): Promise<void> => {
     const address = redis?.address ?? servers.map((server) => server.address).join()
@@ -95,23 +94,22 @@ export async function runScenario(backend: 'hearsay' | 'redis', rounds: number):
   }
   /** Counts for one client. A kill may forget its latest requests, or leave one of them uncertain. */
   const counter = (client: string): (() => Promise<void>) => {
-    let answers: { readonly at: number; readonly count: number }[] = []
+    let answers: { readonly sentAt: number; readonly at: number; readonly count: number }[] = []
     let uncertain = 0
     return async () => {
       const sentAt = performance.now()
       const count = await get(`/count?client=${client}`)
       if (typeof count !== 'number') return void uncertain++
       const last = answers.at(-1)?.count ?? 0
-      const mayHaveForgotten = !isDeploying || sentAt < deployedAt
-      const lowest =
-        (mayHaveForgotten ? answers.findLast(({ at }) => at < killedAt - FORGOTTEN_MS) : answers.at(-1))?.count ?? 0
+      // Only the first answer after a kill may be lower. It waits for the failover, so the next kill may precede it.
+      const killedAt = kills.find((at) => at > (answers.at(-1)?.sentAt ?? 0)) ?? Infinity
+      const lowest = answers.findLast(({ at }) => at < killedAt - FORGOTTEN_MS)?.count ?? 0
       if (count <= lowest || count > last + 1 + uncertain) {
-        const [tookMs, sinceKillMs] = [sentAt, killedAt].map((at) => Math.round(performance.now() - at))
-        const when = isDeploying ? 'during a deploy' : `${sinceKillMs} ms after the latest kill`
-        seen.problems.push(`a count went from ${last} to ${count} ${when}, in a request of ${tookMs} ms`)
+        const when = killedAt === Infinity ? 'without' : `${Math.round(performance.now() - killedAt)} ms after`
+        seen.problems.push(`a count went from ${last} to ${count} ${when} a kill`)
       }
       uncertain -= Math.max(0, count - last - 1)
-      answers = [...answers.filter((answer) => answer.count < count), { at: performance.now(), count }]
+      answers = [...answers.filter((answer) => answer.count < count), { sentAt, at: performance.now(), count }]
     }
   }
   /** With the default timeout, a server may count by itself for a moment. The total must be exact all the same. */
@@ -125,7 +123,6 @@ export async function runScenario(backend: 'hearsay' | 'redis', rounds: number):
       }
     }
     isDeploying = true
-    deployedAt = performance.now()
     await Promise.all([count(), replaceServers().finally(() => (isDeploying = false))])
     await waitUntil(`a deploy has kept all ${sent} counts`, async () => (await get(`/total?client=${client}`)) === sent)
   }
@@ -135,7 +132,7 @@ export async function runScenario(backend: 'hearsay' | 'redis', rounds: number):
       const server = servers.shift() as Server
       if (!isKill) while (server.running > 0) await sleep(5) // as a load balancer drains it
       server.isKilled = isKill
-      if (isKill) killedAt = performance.now()
+      if (isKill) kills.push(performance.now())
       server.child.kill(isKill ? 'SIGKILL' : 'SIGTERM')
       const [code] = (await once(server.child, 'exit')) as [number | null]
       if (isKill) await start()
