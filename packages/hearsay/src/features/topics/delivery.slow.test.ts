@@ -182,6 +182,30 @@ describe('a subscriber that was away', () => {
     expect(lines[0]).toBe('missed')
   })
 
+  it.for([
+    { paused: 6, isWitnessReplaced: false },
+    { paused: 1, isWitnessReplaced: true },
+  ])('gets a gap from a publisher that only one member has met: %o', async ({ paused, isWitnessReplaced }) => {
+    for (let seed = 1; seed <= 4; seed++) {
+      const net = virtualNetwork({ seed })
+      const [witness, ...away] = (await cluster(net, 1 + paused)) as Three
+      const inboxes = away.map((node) => subscribe(node))
+      await net.advance(5000)
+      for (const node of away) net.pause(node)
+      await net.advance(MINUTE)
+      const publisher = await net.createNode({ name: 'job', join: witness.address })
+      await publish(net, publisher, 'missed', 1000)
+      await net.settle(publisher.leave())
+      await net.advance(3 * MINUTE)
+      const successor = isWitnessReplaced ? await net.createNode({ join: witness.address }) : undefined
+      if (successor !== undefined) await net.settle(successor.ready().then(() => witness.leave()))
+      for (const node of away) net.resume(node)
+      if (successor !== undefined) await net.settle(away[0].join(successor.address))
+      await net.advance(3 * MINUTE)
+      expect(inboxes.map(({ lines }) => lines[0])).toEqual(Array(paused).fill('unconfirmed job ?'))
+    }
+  })
+
   it('gets a second gap if the publisher went on after the first, and then crashed', async () => {
     const net = virtualNetwork()
     const [a, b, c] = (await cluster(net, 3)) as Three

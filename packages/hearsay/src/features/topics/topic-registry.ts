@@ -340,7 +340,8 @@ export class TopicRegistry implements TopicHost {
    * messages.
    */
   async #drain({ signal, report }: Drain): Promise<void> {
-    const { publisher } = this.#layer
+    const { publisher, subscriber } = this.#layer
+    this.#context.run(() => subscriber.publishers.handOff())
     if (!this.backpressure.isEmpty) await this.#until(() => this.backpressure.isEmpty, signal, BLOCKED_PUBLISH_MS)
     this.backpressure.close()
     this.#context.run(() => publisher.flush())

@@ -1,3 +1,4 @@
+import { shuffle } from 'hearsay-common'
 import type { PeerId } from '../../../core/env.ts'
 import type { MemberView } from '../../../core/ports.ts'
 import { isRetryDue, retryChannel, type TopicContext } from './context.ts'
@@ -34,6 +35,8 @@ const RUMOR = { fanout: 2, ticks: 8 }
 const MAX_IDLE_MS = 1e14
 /** The maximum number of concurrent requests that fetch a list of departed publishers from another member. */
 const MAX_PULLS = 3
+/** How many members a node asks after it was away. Others may have been away with it, and learn while it is asking. */
+const CATCH_UP_PEERS = 32
 
 /** Another node that publishes, or has published. */
 export interface RemotePublisher {
@@ -110,6 +113,8 @@ export class PublisherTable {
    * a response.
    */
   readonly #pulls = new Map<PeerId, number>()
+  /** The members that {@link catchUp} has yet to ask. */
+  #unasked: PeerId[] = []
   /** Whether the table has evicted any departures. */
   #isTruncated = false
 
@@ -196,7 +201,17 @@ export class PublisherTable {
 
   /** Asks peers which publishers have departed. This node misses departures while it is paused or unreachable. */
   catchUp(): void {
-    for (const peer of this.#context.peers.sample(MAX_PULLS)) this.#pull(peer)
+    const { peers, env } = this.#context
+    this.#unasked = peers.sample(CATCH_UP_PEERS)
+    shuffle(this.#unasked, () => env.random())
+    this.#context.wake()
+  }
+
+  /** Passes the tombstones on before this node leaves. A successor may not have asked for them yet. */
+  handOff(): void {
+    const { peers, router } = this.#context
+    const newest = this.#newest()
+    if (newest.departures.length > 0) for (const peer of peers.sample(MAX_PULLS)) router.send(peer, newest, 'datagram')
   }
 
   onDepartures(from: PeerId, { kind, departures }: Departures): void {
@@ -225,6 +240,7 @@ export class PublisherTable {
   tick(): boolean {
     const { router, peers } = this.#context
     this.evict()
+    for (const peer of this.#unasked.splice(0, MAX_PULLS - this.#pulls.size)) if (peers.includes(peer)) this.#pull(peer)
     for (const [peer, ticks] of this.#pulls) {
       const pull: Departures = { tag: TOPIC_TAGS.departures, kind: 'pull', departures: [] }
       this.#pulls.set(peer, ticks + 1)
@@ -240,7 +256,7 @@ export class PublisherTable {
       const rumor = this.#takeDatagram(due, 'rumor')
       for (const peer of peers.sample(RUMOR.fanout)) router.send(peer, rumor, 'datagram')
     }
-    return this.#pulls.size + this.#rumors.size > 0
+    return this.#pulls.size + this.#unasked.length + this.#rumors.size > 0
   }
 
   /** Forgets the oldest departures beyond the limits. This closes their streams, so call it only between two steps. */
