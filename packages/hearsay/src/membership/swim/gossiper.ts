@@ -7,6 +7,7 @@ import { type SwimContext, TIMER } from './context.ts'
 import { retransmitLimit } from './formulas.ts'
 import { GossipTargets } from './gossip-targets.ts'
 import { NO_ROW, type Row } from './members.ts'
+import { type Dead, SWIM_TAGS } from './messages.ts'
 import { CHECKSUM_VERSION } from './versions.ts'
 
 /** The size of one part's entry in the length table of a compound message, in bytes. */
@@ -179,10 +180,16 @@ export class Gossiper {
     return parts.length === 1 ? message : packet(parts, this.#supportsChecksum(row))
   }
 
+  /**
+   * Another cluster's node may have taken a dead member's address. hearsay nodes therefore send there only the verdict,
+   * which is all that the member needs to refute it.
+   */
   #send(row: Row, parts: readonly Message[]): void {
-    const { env, table, transports } = this.#context
+    const { env, table, transports, toleranceMs } = this.#context
     const peer = table.peer(row)
-    env.send(peer, packet(parts, this.#supportsChecksum(row)), transports.channelTo(peer))
+    const isVerdict = (part: Message): boolean => part.tag === SWIM_TAGS.dead && (part as Dead).node === table.node(row)
+    const sent = toleranceMs === 0 || table.isLive(row) ? parts : parts.filter(isVerdict)
+    if (sent.length > 0) env.send(peer, packet(sent, this.#supportsChecksum(row)), transports.channelTo(peer))
   }
 
   /** Returns whether a member supports packet checksums. */

@@ -110,6 +110,18 @@ describe('a snapshot', () => {
   })
 })
 
+it('does not introduce a new member to another cluster that has taken the address of a failed one', async () => {
+  const net = dataNetwork()
+  const [first, , failed] = await startCluster(net, 'n', 3)
+  await startCluster(net, 'staging', 2)
+  net.crash(failed)
+  await net.advance(10_000)
+  await net.restart(failed, { name: 'stranger', join: 'staging0' })
+  await net.createNode({ name: 'n3', join: 'n0' })
+  await net.advance(90_000)
+  expect(namesOf(first).sort()).toEqual(['n0', 'n1', 'n3'])
+})
+
 describe('a durable folder', () => {
   async function writeAndStop(net: DataNetwork, nodes: readonly DataNode[]): Promise<void> {
     for (const node of nodes) await net.settle((await openFlags(net, node)).set('db', node.name.slice(0, -1)))
