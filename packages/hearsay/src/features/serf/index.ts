@@ -117,6 +117,7 @@ async function remove(
     const advice = 'make it leave, or use force if it hangs'
     throw new HearsayError('ERR_REFUSED', `"${name}" is ${member.status}: ${advice}`)
   }
+  if (member === undefined && membership.swim.layer.liveCount <= 1) await node.ready() // for the cluster's Lamport time
   await new Promise<void>((resolve) => {
     const finish = (): void => {
       pending.delete(finish)

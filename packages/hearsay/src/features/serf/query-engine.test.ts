@@ -179,3 +179,28 @@ describe('_serf_ping', () => {
     expect(seen).toEqual([])
   })
 })
+
+describe('a node that has not joined', () => {
+  it('does not send a query after it has ended', async () => {
+    const net = virtualNetwork()
+    const nodes = await startCluster(net, 2)
+    const received: string[] = []
+    for (const node of nodes) node.on('query', ({ name }) => received.push(name))
+    const late = await net.createNode({ join: 'n0' })
+    net.partition([late], nodes)
+    await net.settle(late.query('restart', '', { timeoutMs: 500 }).summary)
+    net.heal()
+    await net.advance(60_000)
+    expect([late.members().length, received]).toEqual([3, []])
+  })
+
+  it('removes a member by force once it has', async () => {
+    const net = virtualNetwork()
+    const [first, , failed] = await startCluster(net, 3)
+    net.crash(failed as HearsayNode)
+    await net.advance(20_000)
+    await net.settle((await net.createNode({ join: 'n0' })).remove('n2', { force: true }))
+    await net.advance(5000)
+    expect(first.member('n2')?.status).toBe('left')
+  })
+})

@@ -185,7 +185,9 @@ export class Queries {
     const outcome = this.clock.witness(query.ltime) ?? this.#recent.admit(query.ltime, query.id, this.clock.time)
     if (outcome === 'duplicate') return
     if (outcome !== 'new') return this.#membership.reject(from, outcome)
-    if ((query.flags & QUERY_FLAGS.noBroadcast) === 0) this.#membership.broadcast(query, LANES.queries)
+    // A node that is alone would keep the query until it joins, however long after the timeout.
+    if ((query.flags & QUERY_FLAGS.noBroadcast) === 0 && this.#membership.liveCount > 1)
+      this.#membership.broadcast(query, LANES.queries)
     if (!matchesFilters(query.filters, this.#membership.node, this.#matchesTags)) return
     if ((query.flags & QUERY_FLAGS.wantsAck) !== 0) {
       this.respond(query, this.composeResponse(query, EMPTY_PAYLOAD, RESPONSE_FLAGS.isAck))
