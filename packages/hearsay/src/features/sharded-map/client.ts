@@ -431,7 +431,8 @@ export class MapClient {
     for (const { member, ticket } of request.attempts) this.#connections.cancel(member, ticket)
     if (sequence > 0) this.#freeIds.push({ slot, sequence })
     if (request.calls > 0) for (const group of groups) for (const call of group) call.request = undefined
-    if (queue !== undefined && queue.size > 0) this.#send(new Request(nextBatch(queue), queue), true)
+    const max = this.#ring.context.ownership.hasJoined ? MAX_BATCH : 1 // or each timeout would rebuild a whole batch
+    if (queue !== undefined && queue.size > 0) this.#send(new Request(nextBatch(queue, max), queue), true)
     else if (this.#byKey.get(key) === request) this.#byKey.delete(key)
     if (this.#waiters.size > 0) this.#waiters.notify()
   }
@@ -466,7 +467,7 @@ export class MapClient {
 }
 
 /** Takes operations from the front of a queue. Consecutive reads of one kind share one, and a read at the front goes alone. */
-function nextBatch(queue: ReadonlySet<Call>): Call[][] {
+function nextBatch(queue: ReadonlySet<Call>, max: number): Call[][] {
   const groups: [Call, ...Call[]][] = []
   let bytes = 0
   for (const call of queue) {
@@ -474,7 +475,7 @@ function nextBatch(queue: ReadonlySet<Call>): Call[][] {
     const last = groups.at(-1)
     const followsRead = last !== undefined && isRead(last[0].operation)
     if (followsRead && operation.type === last[0].operation.type) last.push(call)
-    else if ((followsRead && groups.length === 1) || groups.length === MAX_BATCH || bytes > MAX_COPIED_BYTES) break
+    else if ((followsRead && groups.length === 1) || groups.length === max || bytes > MAX_COPIED_BYTES) break
     else groups.push([call])
     if (typeof operation.argument === 'object') bytes += operation.argument.length
   }

@@ -27,7 +27,7 @@ describe('a sharded map', () => {
   it('says that concurrent operations have not run if the node has not joined, and never runs them', async () => {
     const { net, members, add } = await start(1)
     const { node, map } = await add({}, { join: '10.9.9.9' })
-    // The first is alone in its request, the second is still queued, and the third shares a request with the last.
+    // The second times out in the queue, and the others at its front.
     const early = [200, 100, 300].map((timeoutMs) => map.increment('k', 1, { timeoutMs }).catch(({ code }) => code))
     const last = map.increment('k')
     expect(await net.settle(Promise.all(early))).toEqual(['ERR_EMPTY_RING', 'ERR_EMPTY_RING', 'ERR_EMPTY_RING'])
