@@ -56,6 +56,19 @@ describe('a node without seeds', () => {
     expect(await isWaiting()).toBe(true)
   })
 
+  it('waits for its members, although another cluster has used its port meanwhile', async () => {
+    const bind = await freeAddress()
+    const seed = await createNode({ bind })
+    await using member = await createNode({ bind: '127.0.0.1:0', join: bind })
+    await waitUntil('it has a member', () => seed.member(member.name) !== undefined)
+    await seed.leave()
+    const stranger = await createNode({ bind, label: 'other' })
+    await stranger.ready()
+    await Promise.all([stranger.close(), member.close()])
+    await using restarted = await createNode({ bind })
+    expect(restarted.bootstrap()).toBe(true)
+  })
+
   it('stops quietly on Ctrl-C, although its map has keys', async () => {
     const child = spawn(['shop'])
     await untilReport(child, { alive: 1, keys: ['shop in 1'] })

@@ -13,6 +13,8 @@ import { discoveryError } from './discovery/discovery-error.ts'
 
 /** How often a worker checks that a cleanup of temporary files has not removed its file. */
 const CHECK_MS = 1000
+/** The warnings about the packets of another cluster. */
+const FOREIGN_CODES = ['ERR_FOREIGN_LABEL', 'ERR_WRONG_KEY', 'ERR_ENCRYPTED', 'ERR_NOT_ENCRYPTED']
 
 /**
  * Returns an id of the application of which this process is a worker, or undefined if it is none. The id survives a reload,
@@ -95,8 +97,10 @@ export function membersMarker(address: HostPort): Plugin {
     setup(context) {
       const { node, joined } = context
       let isMarked = mayHaveMembers(address)
+      /** Whether the members of another cluster are looking for their seed at this address. */
+      let isSought = false
       const update = (): void => {
-        if (isMarked === node.members().some(({ self, status }) => !self && status !== 'left')) return
+        if (isMarked === (isSought || node.members().some(({ self, status }) => !self && status !== 'left'))) return
         isMarked = !isMarked
         try {
           if (isMarked) writeFileSync(membersFile(address), '')
@@ -105,6 +109,7 @@ export function membersMarker(address: HostPort): Plugin {
           // without the folder, every start waits
         }
       }
+      context.onEvent((event) => (isSought ||= event.type === 'warning' && FOREIGN_CODES.includes(event.warning.code)))
       context.onEvent(({ type }) => (isMarked ? type === 'leave' || type === 'reap' : type === 'join') && update())
       context.hook('start', () => void joined.then(() => node.isClosed || update()))
       return {}
