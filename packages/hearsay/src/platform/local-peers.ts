@@ -109,7 +109,11 @@ export function membersMarker(address: HostPort): Plugin {
           // without the folder, every start waits
         }
       }
-      context.onEvent((event) => (isSought ||= event.type === 'warning' && FOREIGN_CODES.includes(event.warning.code)))
+      context.onEvent((event) => {
+        if (event.type !== 'warning' || !FOREIGN_CODES.includes(event.warning.code)) return
+        isSought = true
+        update()
+      })
       context.onEvent(({ type }) => (isMarked ? type === 'leave' || type === 'reap' : type === 'join') && update())
       context.hook('start', () => void joined.then(() => node.isClosed || update()))
       return {}

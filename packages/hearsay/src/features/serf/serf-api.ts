@@ -43,6 +43,7 @@ export interface SerfApi {
    *
    * @throws {HearsayError} `ERR_NO_SUCH_MEMBER` for an unknown member without `force` or `prune`;
    *   `ERR_REFUSED` for a live member without `force`; `ERR_BAD_OPTION` for this node's own name;
+   *   `ERR_TIMEOUT` if this node is still looking for its cluster, and `ready()` times out;
    *   `ERR_UNSUPPORTED` outside the `serf` dialect; `ERR_CLOSED`.
    * @example
    * await node.remove('web-3', { prune: true })

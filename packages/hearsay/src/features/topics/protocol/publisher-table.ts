@@ -29,8 +29,8 @@ const MAX_OBSERVATIONS = 32
  */
 const RUMOR = { fanout: 2, ticks: 8 }
 /**
- * The upper limit for `idleMs` in a departure report. The limit is thousands of years, so only a forged value reaches
- * it.
+ * The upper limit for `idleMs` in a departure report. It is thousands of years, so a report with it causes no gap. A
+ * publisher that has not departed is reported with it.
  */
 const MAX_IDLE_MS = 1e14
 /** The maximum number of concurrent requests that fetch a list of departed publishers from another member. */
@@ -207,11 +207,17 @@ export class PublisherTable {
     this.#context.wake()
   }
 
-  /** Passes the tombstones on before this node leaves. A successor may not have asked for them yet. */
+  /**
+   * Passes on the tombstones before this node leaves, because a successor may not have asked for them yet. The topics of the
+   * live publishers follow, because one that has just crashed sends no hello to the successor.
+   */
   handOff(): void {
     const { peers, router } = this.#context
-    const newest = this.#newest()
-    if (newest.departures.length > 0) for (const peer of peers.sample(MAX_PULLS)) router.send(peer, newest, 'datagram')
+    const messages = [this.#newest()].filter(({ departures }) => departures.length > 0)
+    const live = [...this.#live.values()].filter(({ topics }) => topics?.length !== 0)
+    while (live.length > 0) messages.push(this.#takeDatagram(live, 'rumor'))
+    if (messages.length === 0) return
+    for (const peer of peers.sample(MAX_PULLS)) for (const message of messages) router.send(peer, message, 'datagram')
   }
 
   onDepartures(from: PeerId, { kind, departures }: Departures): void {
@@ -229,6 +235,9 @@ export class PublisherTable {
     }
     const oldest = departures.at(-1)
     if (kind !== 'truncated' || oldest === undefined || isNews[0] !== true) return
+    // A member that got these as rumors would no longer notice that it has missed older ones too.
+    for (const { publisher } of departures.filter((_, i) => isNews.at(-1 - i)))
+      this.#rumors.delete(this.#all.get(publisher) as RemotePublisher)
     this.#isTruncated = true
     this.#listener.onUnknownDepartures(now - oldest.idleMs)
   }
