@@ -209,7 +209,7 @@ describe('measureSettings', () => {
   })
 
   it('does not wait for new members that their peers do not know yet', async () => {
-    const effort = { ...EFFORT, runs: 4, deaths: 4, events: 30 }
+    const effort = { ...EFFORT, runs: 4, deaths: 4, events: 120 }
     const { samples } = await measureSettings({}, { ...FEW, nodes: 40, churnPerHour: 1200 }, effort, runLayers)
     const missed = samples.eventMs.filter((ms) => ms >= 5000) // gossip misses one delivery in about 3,000
     expect(missed.length).toBeLessThanOrEqual(samples.eventMs.length / 40)
