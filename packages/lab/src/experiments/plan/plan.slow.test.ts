@@ -209,7 +209,8 @@ describe('measureSettings', () => {
   })
 
   it('does not wait for new members that their peers do not know yet', async () => {
-    const effort = { ...EFFORT, runs: 4, deaths: 4, events: 120 }
+    // About 1.6% of the events miss a member. With this many, the limit is three standard deviations above that.
+    const effort = { ...EFFORT, runs: 64, deaths: 1, kills: 0, events: 30 }
     const { samples } = await measureSettings({}, { ...FEW, nodes: 40, churnPerHour: 1200 }, effort, runLayers)
     const missed = samples.eventMs.filter((ms) => ms >= 5000) // gossip misses one delivery in about 3,000
     expect(missed.length).toBeLessThanOrEqual(samples.eventMs.length / 40)
