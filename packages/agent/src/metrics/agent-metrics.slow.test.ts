@@ -27,7 +27,7 @@ async function scrape(address: string | undefined): Promise<Map<string, number>>
 describe('agent metrics', () => {
   it('report the node’s counters and members', async () => {
     const a = await start('a', { partition: { expected: 2 }, stores: { carts: {} } })
-    const b = await start('b')
+    const b = await start('b', { swim: { pushPullIntervalMs: 0 } }) // the first periodic one comes at a random time
     await b.node.join(a.node.address)
     await waitUntil('a sees b', () => a.node.members().length === 2)
     const samples = await scrape(a.httpAddress)
