@@ -12,6 +12,7 @@ it.for([
   [210, 'a key moves across a partition while a request waits'],
   [75, 'a node that has begun to leave acknowledges a write'],
   [135, 'a member from the snapshot has not returned'],
+  [53, 'a new subscriber asks a member that has got an old message late'],
 ] as const)('seed %i: %s', async ([seed]) => {
   expect((await runPlan(planOf(seed))).failure).toBeUndefined()
 })

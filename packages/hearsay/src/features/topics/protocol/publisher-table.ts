@@ -51,6 +51,8 @@ export interface RemotePublisher {
    * low. Undefined before the first hello.
    */
   clockOffset?: number
+  /** The publisher's clock in its latest status, and this node's clock when that arrived. */
+  reading?: { readonly clock: number; readonly at: number }
   /**
    * An upper bound on the time of the publisher's last message. While the publisher is live, this field is valid only
    * if `isExact` is set.

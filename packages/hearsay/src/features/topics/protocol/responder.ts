@@ -1,5 +1,5 @@
 import type { PeerId } from '../../../core/env.ts'
-import { costOf } from './batch.ts'
+import { costOf, lastOf } from './batch.ts'
 import type { TopicContext } from './context.ts'
 import { type Request, type Status, TOPIC_TAGS } from './messages.ts'
 import type { BatchLog, RetainedBatch } from './retention.ts'
@@ -14,6 +14,8 @@ export interface HeldStream {
   readonly publisher: number
   readonly name: string
   readonly log: BatchLog
+  /** A batch with a lower `sentAt` precedes the requester's subscription, however late it has reached this node. */
+  readonly sentSince?: number | undefined
 }
 
 /** Returns a status that says which of a stream's messages this node holds. */
@@ -35,7 +37,7 @@ export function respond(context: TopicContext, to: PeerId, stream: HeldStream, {
   const { publisher, log } = stream
   const status = statusOf(context, stream)
   if (range === undefined && since === undefined) return router.send(to, status, 'datagram')
-  const start = since === undefined ? undefined : log.lastBefore(since)
+  const start = since === undefined ? undefined : startOf(stream, since)
   const first = range?.first ?? (start ?? 0) + 1
   const previous = log.responses?.get(to)
   if (previous?.first === first && previous.until > env.now()) return
@@ -54,6 +56,16 @@ export function respond(context: TopicContext, to: PeerId, stream: HeldStream, {
   router.send(to, response, batches.length > 0 ? 'connection' : 'datagram')
   const inFlightMs = batches.reduce((bytes, { payloads }) => bytes + payloads.length, 0) / MIN_BYTES_PER_MS
   if (inFlightMs >= 100) (log.responses ??= new Map()).set(to, { first, until: env.now() + inFlightMs })
+}
+
+/** Returns the number of the last message that is known to precede a subscription. */
+function startOf({ log, sentSince = 0 }: HeldStream, since: number): number | undefined {
+  let start = log.lastBefore(since)
+  for (const batch of start === undefined ? [] : log.from(start + 1)) {
+    if (batch.sentAt === undefined || batch.sentAt >= sentSince) break
+    start = lastOf(batch)
+  }
+  return start
 }
 
 function takeResponse(batches: Iterable<RetainedBatch>, last: number): RetainedBatch[] {

@@ -392,6 +392,7 @@ export class Subscriber implements PublisherListener {
     if (subscription === undefined || status.publisher === this.#context.instance) return
     const publisher = this.publishers.ensure(status.publisher, status.name === '' ? undefined : status.name)
     const isAuthoritative = publisher.peer === from
+    if (isAuthoritative) publisher.reading = { clock: status.clock, at: this.#context.clock() }
     if (!isAuthoritative && !subscription.streams.has(publisher) && !this.#departures.has(publisher)) return
     // a false start would skip messages without a gap, so a third party is the last resort, and none in strict mode
     const known = subscription.streams.get(publisher)
@@ -447,7 +448,10 @@ export class Subscriber implements PublisherListener {
     if (pause !== undefined && since > pause.from && since <= pause.to && held.log.at >= since) {
       return router.send(from, { ...statusOf(this.#context, held), isResponse: true, isStartLost: true }, 'datagram')
     }
-    respond(this.#context, from, held, request)
+    // The publisher's clock stops while its machine is suspended, so a reading dates only the batches before it.
+    const { reading } = publisher
+    const sentSince = reading && reading.clock - Math.max(0, reading.at - since + MAX_EARLY_MS)
+    respond(this.#context, from, { ...held, sentSince }, request)
   }
 
   /**
