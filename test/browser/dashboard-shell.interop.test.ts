@@ -163,6 +163,7 @@ describe.concurrent('the dashboard', () => {
     await page.goto(url.href)
     const click = (name: string): Promise<void> => page.getByRole('button', { name }).click()
     await shows(page, 'Observing n1')
+    await waitUntil('the others have joined the seed', () => up.output.includes('all 3 agents see each other as alive'))
     await click('Kill n1')
     await shows(page, 'Observing n2')
     await shows(page, 'n1 failed')
