@@ -80,10 +80,17 @@ async function install(cluster: RealCluster, kustomization: string, report: Repo
 
 async function exportAndImport(east: Site, west: Site, report: Report): Promise<void> {
   const addresses = manyAddresses(250)
-  await east.cluster.put(exportedService('web'), sliceOf('web', addresses), sliceOf('web', ['fd00::1'], undefined, 'b'))
+  const sizes = async (): Promise<string> => {
+    const slices = await west.cluster.list<KubeSlice>('endpointslices')
+    const counts = slices.map(({ endpoints }) => endpoints?.length ?? 0)
+    return counts.toSorted((a, b) => a - b).join()
+  }
+  await east.cluster.put(exportedService('web'))
+  await waitUntil('a Service without endpoints has one empty slice', async () => (await sizes()) === '0')
+  await east.cluster.put(sliceOf('web', addresses), sliceOf('web', ['fd00::1'], undefined, 'b'))
   await untilRouted(west, [...addresses, 'fd00::1'])
-  const sizes = (await west.cluster.list<KubeSlice>('endpointslices')).map(({ endpoints }) => endpoints?.length ?? 0)
-  report.expect(sizes.toSorted((a, b) => a - b).join() === '1,50,100,100', `the slices have ${sizes.join()} endpoints`)
+  // The importer deletes the empty slice only after it has created the others.
+  await waitUntil('the slices have 1, 50, 100 and 100 endpoints', async () => (await sizes()) === '1,50,100,100')
   await east.cluster.remove('endpointslices', 'web-b')
   await east.cluster.put(sliceOf('web', ['10.1.0.1', '10.1.0.2']))
   const unnamed = [{ name: '', port: 53, protocol: 'UDP' }]
