@@ -676,7 +676,7 @@ async function call(handle: object, method: string, args: readonly unknown[]): P
 
 function methodsOf(handle: object | null): string[] {
   if (handle === null || handle === Object.prototype || handle === ContextEmitter.prototype) return []
-  if (handle === Handle.prototype) return [] // test/features/handles.test.ts covers these
+  if (handle === Handle.prototype) return [] // test/features/handles.slow.test.ts covers these
   const own = Object.entries(Object.getOwnPropertyDescriptors(handle)).filter(
     ([, { value }]) => typeof value === 'function',
   )

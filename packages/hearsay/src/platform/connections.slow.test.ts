@@ -98,7 +98,7 @@ describe('a network that blocks one transport', () => {
   const packetFilter: PacketFilter = (_address, _direction, transport) => !blocked[transport]
   afterEach(() => void Object.assign(blocked, { datagram: false, stream: false }))
 
-  // A busy machine can delay any probe, so plugins/pause-tolerance.test.ts checks the timing in virtual time.
+  // A busy machine can delay any probe, so assembly/pause-tolerance.slow.test.ts checks the timing in virtual time.
   it('falls back to TCP when UDP is blocked, and reports both changes', async () => {
     const nodes = await startThree(() => ({ swim: { ...FAST, pauseToleranceMs: 10_000 } }), packetFilter)
     const [a, b, c] = nodes
