@@ -67,6 +67,10 @@ export const check: Check = {
       report.expect(size === 'small' || suspicions === 0, `the agent was suspected ${suspicions} times`)
       report.expect(agent.output.includes('ERR_TOO_MANY_CONNECTIONS'), 'the flood did not fill any budget')
       stop.abort()
+      // An agent that is frozen while it is still suspected causes no further event.
+      await waitUntil('the agent is alive', () =>
+        peers.every((peer) => peer.members().some(({ name, status }) => name === 'a' && status === 'alive')),
+      )
       const before = suspicions
       agent.signal('SIGSTOP')
       await waitUntil('the control, a stalled agent, is suspected', () => suspicions > before)
