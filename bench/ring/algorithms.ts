@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module'
 import { avalanche, hashText } from 'hearsay-common'
-import { candidate, Placement, shardOf } from '../../packages/hearsay/src/features/ring/protocol/placement.ts'
+import { candidate, Placement, shardOf } from '../../packages/hearsay/src/core/placement.ts'
 import {
   jumpHash,
   maglevTable,

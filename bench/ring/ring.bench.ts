@@ -1,7 +1,7 @@
 import { ring } from 'hearsay/plugins'
 import { virtualNetwork } from 'hearsay/testing'
 import { meanOf, quantile } from '../../packages/lab/src/experiments/measure.ts'
-import { candidate, Placement, SHARD_COUNT } from '../../packages/hearsay/src/features/ring/protocol/placement.ts'
+import { candidate, Placement, SHARD_COUNT } from '../../packages/hearsay/src/core/placement.ts'
 import { hashring, type Lookup } from './algorithms.ts'
 import { compareAlgorithms } from './compare-algorithms.ts'
 import { countEach, createKeys, createNames, lookupRate, printRow } from './measure.ts'

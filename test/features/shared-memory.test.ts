@@ -83,7 +83,7 @@ it("gives a ring's custom codec a copy of its input", async () => {
   const [first, second] = (await net.createCluster(2)).map((node, i) => {
     const state = new Map(i === 0 ? [['key', 'hello']] : [])
     const codec = { state: { encode: String, decode } }
-    return node.ring('r', { state, codec, backups: 1, weight: 1 - i, handle: (key) => state.get(key) })
+    return node.ring('r', { state, codec, weight: 1 - i, handle: (key) => state.get(key) })
   })
   await net.settle(Promise.resolve(first?.request('key', 0)))
   second?.setWeight(1)

@@ -40,7 +40,7 @@ describe.each(CASES)('a value with $label as its codec is the same on every memb
     expect([...loaded, ...caches.map((users) => users.get('key'))]).toStrictEqual(Array(4).fill(expected))
   })
 
-  it.each([{}, { backups: 1 }, { concurrent: true }])('in a ring with %o, around a handoff', async (options) => {
+  it.each([{}, { concurrent: true }])('in a ring with %o, around a handoff', async (options) => {
     const { net, nodes } = await twoNodes()
     const states = nodes.map(() => new Map<string, unknown>())
     const rings = nodes.map((node, i) => {
@@ -106,14 +106,14 @@ it('does not replace the state of a concurrent ring under a running handler', as
   expect(state.get('key')).toStrictEqual(Array(2).fill('1970-01-01T00:00:00.000Z'))
 })
 
-it.each([0, 1])('keeps the fields that an older release does not know, in a ring with %i backups', async (backups) => {
+it('keeps the fields that an older release does not know, in a ring', async () => {
   const { net, nodes } = await twoNodes()
   const [older, newer] = nodes.map((node, i) => {
     const state = new Map<string, unknown>()
     const handle = (key: string, value: unknown): unknown =>
       value === 'delete' ? state.delete(key) : (value ? state.set(key, value) : state).get(key)
     const codec = { state: (i === 0 ? v.pick(schema, ['name']) : schema) as unknown as 'json' }
-    return node.ring('users', { codec, state, backups, handle, weight: i })
+    return node.ring('users', { codec, state, handle, weight: i })
   })
   const user = { name: 'asha', role: 'admin' }
   const request = (value?: unknown) => net.settle(Promise.resolve(newer?.request('key', value)))

@@ -35,7 +35,11 @@ import { PARTITION_PROTOCOL } from '../../packages/hearsay/src/features/partitio
 import { PAYLOADS_TAGS } from '../../packages/hearsay/src/features/payloads/protocol/messages.ts'
 import { PAYLOADS_PROTOCOL } from '../../packages/hearsay/src/features/payloads/protocol/protocol.ts'
 import { QUARANTINE_PROTOCOL } from '../../packages/hearsay/src/features/reputation/protocol/protocol.ts'
-import { MAP_PROTOCOL, MAP_TAGS } from '../../packages/hearsay/src/features/sharded-map/protocol.ts'
+import { MAP_PROTOCOL, MAP_TAGS } from '../../packages/hearsay/src/features/sharded-map/protocol/requests.ts'
+import {
+  REPLICATION_PROTOCOL,
+  REPLICATION_TAGS,
+} from '../../packages/hearsay/src/features/sharded-map/protocol/protocol.ts'
 import { RING_PROTOCOL, RING_TAGS } from '../../packages/hearsay/src/features/ring/protocol/protocol.ts'
 import { RPC_PROTOCOL } from '../../packages/hearsay/src/features/rpc/protocol.ts'
 import { STORES_TAGS } from '../../packages/hearsay/src/features/store/protocol/messages.ts'
@@ -77,6 +81,7 @@ export const BUILT_IN_PROTOCOLS: readonly Protocol[] = [
   HEARTBEAT_PROTOCOL,
   HYPARVIEW_PROTOCOL,
   MAP_PROTOCOL,
+  REPLICATION_PROTOCOL,
   PARTITION_PROTOCOL,
   PAYLOADS_PROTOCOL,
   PLUMTREE_PROTOCOL,
@@ -447,7 +452,6 @@ export const envelopes: fc.Arbitrary<Envelope> = fc.oneof(
   of(RING_PROTOCOL, RING_TAGS.status, {
     ring: topic,
     isOpen: flag,
-    hasBackups: flag,
     version: uint,
     weight: float,
     seen: uint,
@@ -463,7 +467,7 @@ export const envelopes: fc.Arbitrary<Envelope> = fc.oneof(
   of(CATALOG_PROTOCOL, CATALOG_TAGS.pull, { cursors: few(fc.record(catalogCursor)), isFirstSync: flag }),
   of(CATALOG_PROTOCOL, CATALOG_TAGS.response, { deltas: catalogDeltas, remaining: few(uint), isFirstSync: flag }),
   of(RING_PROTOCOL, RING_TAGS.load, { ring: topic, load: float }),
-  of(RING_PROTOCOL, RING_TAGS.batch, {
+  of(REPLICATION_PROTOCOL, REPLICATION_TAGS.batch, {
     ring: topic,
     header: fc.record({ from: uint, to: uint, kind: uint, sequence: uint, received: uint, committed: uint }),
     time: uint,

@@ -65,10 +65,11 @@ export interface Codes {
   ERR_BAD_SIGNATURE: 'WireError'
   /**
    * A queue or a limit on concurrent work is full, or another handle or process is using the name or folder. The
-   * operation did not run. As a warning: long work on a ring key delays other requests.
-   * Remedy: Retry later, or close the other user of the resource. End the work on a ring key sooner.
+   * operation did not run. As a warning or a finding: a handler or hold that does not end is blocking a ring key.
+   * Remedy: Retry later, or close the other user of the resource. End the work on a ring key sooner, and at once when
+   * its signal aborts.
    */
-  ERR_BUSY: 'HearsayError' | 'warning'
+  ERR_BUSY: 'HearsayError' | 'warning' | 'finding'
   /**
    * A member is silent, so caches cannot be sure that they have all invalidations, and reload entries after
    * `maxStaleMs`.
@@ -206,8 +207,8 @@ export interface Codes {
    */
   ERR_JOIN_REFUSED: 'warning'
   /**
-   * All members that had a copy of some ring keys are gone, so those keys are now empty.
-   * Remedy: Rebuild the keys in the ring's `loss` event, unless the cause is a partition, after which they return. To prevent it, raise `backups`.
+   * All members that had a copy of some keys of a sharded map are gone, so those keys are now empty.
+   * Remedy: Rebuild the keys in the map's `loss` event, unless the cause is a partition, after which they return. To prevent it, raise `backups`.
    */
   ERR_KEYS_LOST: 'warning'
   /**
@@ -341,8 +342,8 @@ export interface Codes {
    */
   ERR_NO_ADVERTISE: 'HearsayError' | 'warning'
   /**
-   * A ring or a sharded map has too few members for its backups, so a crash can lose keys.
-   * Remedy: Start more members that own keys and have backups.
+   * A sharded map has too few members for its backups, so a crash can lose keys.
+   * Remedy: Start more members that open the map with a weight above 0.
    */
   ERR_NO_BACKUP: 'finding'
   /**

@@ -1,4 +1,4 @@
-import { Replication } from '../../../packages/hearsay/src/features/ring/protocol/replication/replication.ts'
+import { Replication } from '../../../packages/hearsay/src/features/sharded-map/protocol/replication.ts'
 import { virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
 import { wrap } from '../../features/sharded-map/instruments.ts'
 import { mapPlugins } from '../../features/sharded-map/workload.ts'
@@ -7,7 +7,7 @@ import type { Attack } from './attacks.ts'
 const KEYS = Array.from({ length: 20 }, (_, i) => `key-${i}`)
 
 /**
- * An agent holds no keys, so the victims of replication are applications with a map and a ring. A member joins them, and
+ * An agent holds no keys, so the victims of replication are applications with a map. A member joins them, and
  * replaces its batch with the number `sequence` on every link. They must serve every key once that member is gone.
  * @returns The problems.
  */
@@ -16,11 +16,9 @@ export async function attackReplicas(attack: Attack, sequence: number, requireQu
   const problems: string[] = []
   const start = async (name: string) => {
     const node = await net.createNode({ name, join: 'a', partition: { expected: 2 } })
-    const state = new Map<string, number>()
-    const ring = node.ring('r', { state, backups: 1, requireQuorum, handle: (key) => void state.set(key, net.now) })
     const map = node.shardedMap('m', { requireQuorum })
     node.on('warning', ({ code, message }) => code === 'ERR_INTERNAL' && problems.push(message))
-    return { node, write: () => Promise.all(KEYS.flatMap((key) => [map.set(key, 1), ring.request(key)])) }
+    return { node, write: () => Promise.all(KEYS.map((key) => map.set(key, net.now))) }
   }
   const honest = new Map<Replication, number>()
   let hits = 0

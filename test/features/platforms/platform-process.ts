@@ -52,7 +52,7 @@ createServer((request, response) => {
   )
 }).listen(4318)
 
-/** The carts have backups, so only killing every replica before its replacement starts is certain to lose them. */
+/** The carts are in a sharded map, so only killing every replica before its replacement starts is certain to lose them. */
 const OUTAGE = { signal: 'SIGKILL', rollout: 'recreate' } as const
 const recipe = RECIPES[name]?.()
 const platform = recipe ? new Imitation({ ...recipe, ...(fault === 'outage' && OUTAGE) }, Number(replicas), env) : pm2()

@@ -17,7 +17,6 @@ export const mapCheck = (name: string, full: number): Check =>
       for (const world of new Set(outcomes.map((outcome) => outcome.world)))
         report.figure(`runs of ${world}`, outcomes.filter((outcome) => outcome.world === world).length)
       report.figure('runs with requireQuorum', outcomes.filter(({ setup }) => setup.requireQuorum).length)
-      report.figure('runs of a ring with backups', outcomes.filter(({ setup }) => setup.kind === 'ring').length)
       reportTotals(report, outcomes, { operations: 'operations' })
       if (outcomes.length < 100) return
       for (const state of STATES) {

@@ -20,8 +20,6 @@ const TRANSIT_MS = 200
 const CLOCK_MS = 200
 /** The time in which a loss must be reported, after its faults have ended. */
 const REPORT_MS = 30_000
-/** The time in which the voters replace one that has left. */
-const VOTERS_MS = 7000
 /** The errors after which an operation may have taken effect. */
 const INDETERMINATE = ['ERR_TIMEOUT', 'ERR_CLOSED', 'ERR_MEMBER_LOST', 'ERR_NO_QUORUM']
 
@@ -85,8 +83,8 @@ class Judge {
     return [...this.#outages, ...this.#splits].some(({ from, to }) => at >= from && at <= to + withinMs)
   }
 
-  /** A crash of up to `backups` members fails no operation of a map. */
-  mayEndAsItDid({ client, start, end, code, input }: Operation): boolean {
+  /** A crash of up to `backups` members fails no operation. */
+  mayEndAsItDid({ client, start, end, code }: Operation): boolean {
     const { members, setup } = this.#history
     const { exitedAt = this.#now, endedAt = Infinity } = members[client] as Member
     const span = { from: start, to: end ?? exitedAt }
@@ -101,11 +99,6 @@ class Judge {
       return true
     if (code === 'ERR_EMPTY_RING' && !members.some((member) => isReady(member, start) && isReady(member, end)))
       return true
-    if (code === 'ERR_MEMBER_LOST' && setup.kind === 'ring' && input.type !== 'get' && during('crash', 'reset'))
-      return true
-    // A ring's handler is not run again if its lease ends, as it can when a link breaks right after a voter has left.
-    const followsLeave = members.some(({ exitedAt: at = Infinity }) => at <= end && end - at <= VOTERS_MS)
-    if (code === 'ERR_NO_QUORUM' && setup.kind === 'ring' && followsLeave && during('delay')) return true
     return (
       [...INDETERMINATE, 'ERR_EMPTY_RING', 'ERR_UNAVAILABLE'].includes(code) && during('partition', 'pause', 'minority')
     )
@@ -157,10 +150,10 @@ class Judge {
     return steps
   }
 
-  /** In a map, one client's operations on a key take effect in the order of their calls. */
+  /** One client's operations on a key take effect in the order of their calls. */
   #add(steps: Step[], operation: Operation, span: Span, isCertain: boolean): void {
     const isEarlier = (other: Step): boolean => other.operation?.client === operation.client && !other.isOptional
-    const after = this.#history.setup.kind === 'map' ? steps.findLast(isEarlier) : undefined
+    const after = steps.findLast(isEarlier)
     const hasRead = operation.read !== undefined && steps.some((other) => other.operation === operation.read)
     const step = (state: State): State[] => this.#step(state, operation, span, isCertain, hasRead)
     steps.push({ operation, start: span.from, end: span.to, isOptional: !isCertain, after, step })

@@ -1,7 +1,5 @@
 /** The configuration of a run. */
 export interface MapSetup {
-  /** A sharded map, or a ring with backups whose handler has the same operations, without TTLs and retries. */
-  readonly kind: 'map' | 'ring'
   readonly backups: number
   readonly requireQuorum: boolean
 }

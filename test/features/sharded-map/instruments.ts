@@ -1,18 +1,15 @@
-import { Link } from '../../../packages/hearsay/src/features/ring/protocol/replication/link.ts'
-import { Primary } from '../../../packages/hearsay/src/features/ring/protocol/replication/primary.ts'
-import { PHASES } from '../../../packages/hearsay/src/features/ring/protocol/replication/records.ts'
-import { Replication } from '../../../packages/hearsay/src/features/ring/protocol/replication/replication.ts'
-import {
-  SHARD_TRANSITIONS,
-  Shard,
-} from '../../../packages/hearsay/src/features/ring/protocol/replication/shard-table.ts'
-import { TUNING } from '../../../packages/hearsay/src/features/ring/protocol/replication/work.ts'
+import { Link } from '../../../packages/hearsay/src/features/sharded-map/protocol/link.ts'
+import { Primary } from '../../../packages/hearsay/src/features/sharded-map/protocol/primary.ts'
+import { PHASES } from '../../../packages/hearsay/src/features/sharded-map/protocol/records.ts'
+import { Replication } from '../../../packages/hearsay/src/features/sharded-map/protocol/replication.ts'
+import { SHARD_TRANSITIONS, Shard } from '../../../packages/hearsay/src/features/sharded-map/protocol/shard-table.ts'
+import { TUNING } from '../../../packages/hearsay/src/features/sharded-map/protocol/work.ts'
 import { pick, randomStream } from '../../simulation/whole-node/plan.ts'
 
 /** The states and transitions that a full run of the check must reach. */
 export const STATES: readonly string[] = [
   ...Object.entries(SHARD_TRANSITIONS).flatMap(([from, next]) => next.map((to) => `shard: ${from} → ${to}`)),
-  ...['foreign', 'held', 'collected', 'fetching', 'unavailable', 'serving'].map((state) => `owner: ${state}`),
+  ...['foreign', 'collected', 'fetching', 'unavailable', 'serving'].map((state) => `owner: ${state}`),
   ...[...PHASES, 'blocked'].map((phase) => `view change: ${phase} → proposing`),
   ...['committed', 'aborted'].map((state) => `write: ${state}`),
   ...['plain', 'probe', 'resend'].map((kind) => `link: ${kind}`),

@@ -12,7 +12,7 @@ const CRASH: Fault = { kind: 'crash', client: 2, from: 5, to: 50 }
 const PARTITION: Fault = { kind: 'partition', from: 1000, to: 5000 }
 
 function judge(rows: readonly Row[], faults: readonly Fault[], requireQuorum = false, clients = 3): string[] {
-  const history = new MapHistory({ kind: 'map', backups: 1, requireQuorum })
+  const history = new MapHistory({ backups: 1, requireQuorum })
   history.members.push(...[0, 1, 2].map(() => ({ startedAt: 0, readyAt: 0 })))
   for (const [i, [input, start, end, result]] of rows.entries()) {
     const outcome = typeof result === 'string' ? { code: result } : { output: result }

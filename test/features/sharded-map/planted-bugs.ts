@@ -1,16 +1,15 @@
 import { ViewRecords } from '../../../packages/hearsay/src/features/partition/protocol/view-records.ts'
-import { Backups } from '../../../packages/hearsay/src/features/ring/backups.ts'
-import { Outages } from '../../../packages/hearsay/src/features/ring/protocol/replication/history.ts'
-import { Link } from '../../../packages/hearsay/src/features/ring/protocol/replication/link.ts'
-import { Replication } from '../../../packages/hearsay/src/features/ring/protocol/replication/replication.ts'
-import { Shard, ShardTable } from '../../../packages/hearsay/src/features/ring/protocol/replication/shard-table.ts'
+import { Outages } from '../../../packages/hearsay/src/features/sharded-map/protocol/history.ts'
+import { Link } from '../../../packages/hearsay/src/features/sharded-map/protocol/link.ts'
+import { Replication } from '../../../packages/hearsay/src/features/sharded-map/protocol/replication.ts'
+import { Shard, ShardTable } from '../../../packages/hearsay/src/features/sharded-map/protocol/shard-table.ts'
 import { wrap } from './instruments.ts'
 import { runPartitions } from './partitions.ts'
 import { runKills } from './run.ts'
 
 /** The number of seeds in which a bug must show. */
 const SEEDS = 60
-const MAP = { kind: 'map', backups: 1, requireQuorum: true } as const
+const MAP = { backups: 1, requireQuorum: true } as const
 
 /** A bug, the world in which it shows, and how the checker's verdict starts. */
 export interface PlantedBug {
@@ -33,9 +32,9 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
   'a retry that applies twice': { plant: () => wrap(ShardTable.prototype, 'resultOf', () => undefined) },
   'readiness before the copies exist': {
     plant() {
-      const original = Object.getOwnPropertyDescriptor(Backups.prototype, 'isSettled') as PropertyDescriptor
-      Object.defineProperty(Backups.prototype, 'isSettled', { get: () => true })
-      return () => void Object.defineProperty(Backups.prototype, 'isSettled', original)
+      const original = Object.getOwnPropertyDescriptor(Replication.prototype, 'isSettled') as PropertyDescriptor
+      Object.defineProperty(Replication.prototype, 'isSettled', { get: () => true })
+      return () => void Object.defineProperty(Replication.prototype, 'isSettled', original)
     },
   },
   'a write in a view that is not recorded': {
@@ -49,12 +48,13 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
   'a drop before the view has settled': {
     size: 5,
     plant: () =>
-      wrap(Replication.prototype, 'flush', ({ table, primary, change }, flush) => {
-        for (const shard of change.phase === 'restoring' && primary.view?.number === change.number ? table : []) {
+      wrap(Replication.prototype, 'flush', (self, flush) => {
+        const { local, view, change } = self
+        for (const shard of change.phase === 'restoring' && view?.number === change.number ? local : []) {
           const isOther = (id: number): boolean => change.participants.some(({ replica }) => replica.id === id)
-          if (primary.view?.holdersOf(shard.id).every(({ id }) => isOther(id)) !== true) continue
-          primary.demote(shard)
-          table.drop(shard)
+          if (view?.holdersOf(shard.id).every(({ id }) => isOther(id)) !== true) continue
+          self.primary.demote(shard)
+          local.drop(shard)
         }
         flush()
       }),

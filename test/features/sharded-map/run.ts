@@ -46,8 +46,8 @@ async function runWorld(seed: number): Promise<Omit<Outcome, 'states'>> {
   const random = randomStream(seed, 'map')
   const world = WORLDS[seed % WORLDS.length] as Outcome['world']
   const plan = shardingPlanOf(seed, random)
+  random() // without this draw, the seeds of the regression tests would get other setups
   const setup: MapSetup = {
-    kind: pick(['map', 'map', 'map', 'ring'], random),
     backups: pick([1, 1, 1, 2], random),
     requireQuorum:
       world === 'partitions' ? randomInt(random, 3) > 0 : world === 'tie-breaker' || plan.hasQuorum === true,

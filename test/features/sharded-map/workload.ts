@@ -1,20 +1,20 @@
 import { randomInt } from 'hearsay-common'
 import type { HearsayNode, LeaveResult } from '../../../packages/hearsay/src/index.ts'
-import { ring, shardedMap } from '../../../packages/hearsay/src/plugins.ts'
+import { shardedMap } from '../../../packages/hearsay/src/plugins.ts'
 import type { Input, MapHistory, Member, Operation } from './history.ts'
 
-type Plugins = [ReturnType<typeof ring>, ReturnType<typeof shardedMap>]
+type Plugins = [ReturnType<typeof shardedMap>]
 type Output = Operation['output']
 
 /** Returns the plugins that the workload needs. */
-export const mapPlugins = (): Plugins => [ring(), shardedMap()]
+export const mapPlugins = (): Plugins => [shardedMap()]
 
 export type MapNode = HearsayNode<Plugins>
 
 /** The longest that an operation may take. */
 export const TIMEOUT_MS = 30_000
 const NAME = 'numbers'
-/** The odd keys of a map get TTLs. */
+/** The odd keys get TTLs. */
 const KEYS = 12
 const TTLS_MS = [40, 700, 4000, 20_000]
 /** How many operations one process has in flight, at most. */
@@ -31,7 +31,7 @@ export interface WorkloadOptions {
 
 /** Runs random operations on one process, and records them. */
 export class MapWorkload {
-  /** The map or the ring, for a readiness probe. */
+  /** The map, for a readiness probe. */
   readonly handle: { ready(options: { timeoutMs: number }): Promise<void> }
   /** The time of the last `loss` event. */
   lossAt = -1
@@ -48,33 +48,25 @@ export class MapWorkload {
   constructor(node: MapNode, history: MapHistory, client: number, now: () => number, options: WorkloadOptions = {}) {
     const { weight = 1 } = options
     this.#options = options
-    const { kind, backups, requireQuorum } = history.setup
+    const { backups, requireQuorum } = history.setup
     const member: Member = { startedAt: now() }
     const onLoss = (): void => void history.losses.push((this.lossAt = now()))
     this.#history = history
     this.#now = now
     this.#client = client
     this.#member = history.members[client] = member
-    if (kind === 'map') {
-      const map = node.shardedMap<number>(NAME, { backups, requireQuorum, weight }).on('loss', onLoss)
-      this.handle = map
-      this.#send = async (operation) => {
-        const { key, input } = operation
-        const { type, ...ttl } = input
-        if (input.type === 'set') return map.set(key, input.value, { ttlMs: input.ttlMs, if: input.if })
-        if (input.type === 'expire') return map.expire(key, input.ttlMs)
-        if (type === 'increment') return (await map.increment(key, 1, ttl)).value
-        if (type === 'delete') return map.delete(key)
-        const entry = await map.getEntry(key)
-        operation.version = entry?.version
-        return entry?.value
-      }
-    } else {
-      const state = new Map<string, number>()
-      const handle = (key: string, input: Input): Output => apply(state, key, input)
-      const numbers = node.ring(NAME, { state, handle, backups, requireQuorum, weight }).on('loss', onLoss)
-      this.handle = numbers
-      this.#send = ({ key, input }) => numbers.request(key, input, { idempotent: input.type === 'get' })
+    const map = node.shardedMap<number>(NAME, { backups, requireQuorum, weight }).on('loss', onLoss)
+    this.handle = map
+    this.#send = async (operation) => {
+      const { key, input } = operation
+      const { type, ...ttl } = input
+      if (input.type === 'set') return map.set(key, input.value, { ttlMs: input.ttlMs, if: input.if })
+      if (input.type === 'expire') return map.expire(key, input.ttlMs)
+      if (type === 'increment') return (await map.increment(key, 1, ttl)).value
+      if (type === 'delete') return map.delete(key)
+      const entry = await map.getEntry(key)
+      operation.version = entry?.version
+      return entry?.value
     }
     this.handle.ready({ timeoutMs: Infinity }).then(
       () => weight > 0 && (member.readyAt = now()),
@@ -82,7 +74,7 @@ export class MapWorkload {
     )
   }
 
-  /** Whether the ring has been ready at some time since the last call. */
+  /** Whether the map has been ready at some time since the last call. */
   get isReady(): boolean {
     if (this.#isReadyPending) return false
     this.#isReadyPending = true
@@ -145,7 +137,7 @@ export class MapWorkload {
 
   #pick(key: number, random: () => number): Input {
     const ttlMs = TTLS_MS[randomInt(random, TTLS_MS.length)] as number
-    const ttl = key % 2 === 1 && this.#history.setup.kind === 'map' ? { ttlMs } : undefined
+    const ttl = key % 2 === 1 ? { ttlMs } : undefined
     const value = randomValue(random)
     const inputs: Input[] = [
       ...Array.from({ length: 3 }, (): Input => ({ type: 'get' })),
@@ -175,13 +167,4 @@ export class MapWorkload {
 
 function randomValue(random: () => number): number {
   return 1000 * (1 + randomInt(random, 1_000_000))
-}
-
-function apply(state: Map<string, number>, key: string, input: Input): Output {
-  if (input.type === 'delete') return state.delete(key)
-  if (input.type === 'increment') return state.set(key, (state.get(key) ?? 0) + 1).get(key)
-  if (input.type !== 'set') return state.get(key)
-  if (input.if !== undefined && state.has(key) !== (input.if === 'present')) return false
-  state.set(key, input.value)
-  return true
 }

@@ -1,22 +1,34 @@
 import { afterEach, describe, expect, it, vi } from 'vitest'
-import { ShardTable } from '../../../packages/hearsay/src/features/ring/protocol/replication/shard-table.ts'
-import { Primary } from '../../../packages/hearsay/src/features/ring/protocol/replication/primary.ts'
+import { ShardTable } from '../../../packages/hearsay/src/features/sharded-map/protocol/shard-table.ts'
+import { Primary } from '../../../packages/hearsay/src/features/sharded-map/protocol/primary.ts'
 import { HandoffSender } from '../../../packages/hearsay/src/features/ring/handoff-sender.ts'
 import { KeyQueue } from '../../../packages/hearsay/src/features/ring/key-queue.ts'
-import { type CounterOptions, CounterRing, keysOf } from '../../support/counter-ring.ts'
+import { KEYS as MAP_KEYS, start } from '../../features/sharded-map/cluster.ts'
+import { CounterRing, keysOf } from '../../support/counter-ring.ts'
 
 const KEYS = keysOf(12)
 
 /** Sends two requests for each key at once, and then adds members while the first member holds every key. */
-async function run(cluster: CounterRing, options: CounterOptions = {}): Promise<void> {
-  const first = await cluster.add('a', options)
+async function run(cluster: CounterRing): Promise<void> {
+  const first = await cluster.add('a')
   await cluster.increment(first, [...KEYS, ...KEYS])
   const holds = await cluster.net.settle(Promise.all(KEYS.map((key) => first.ring.acquire(key))))
-  await cluster.start('b', options)
+  await cluster.start('b')
   await cluster.net.advance(1000)
   await cluster.net.settle(Promise.all(holds.map(async (hold) => hold?.release())))
-  const last = await cluster.add('c', options)
+  const last = await cluster.add('c')
   expect(await cluster.increment(last, KEYS)).toEqual(KEYS.map(() => 3))
+}
+
+/** Increments every key of a map, while two members join the first. */
+async function runMap(checkInvariants = false): Promise<void> {
+  const { net, members, add, all } = await start(1, {}, 1, { checkInvariants })
+  const increment = async (): Promise<number[]> => all(async (key) => (await members[0].map.increment(key)).value)
+  for (let count = 0; count < 2; count++) {
+    await increment()
+    await net.settle((await add()).map.ready())
+  }
+  expect(await increment()).toEqual(MAP_KEYS.map(() => 3))
 }
 
 function violation(rule: string): object {
@@ -25,10 +37,10 @@ function violation(rule: string): object {
 
 afterEach(() => void vi.restoreAllMocks())
 
-describe('the invariants of the ring', () => {
-  it.each([{}, { backups: 1 }])('hold without a bug, with %o', (options) =>
-    run(new CounterRing({ checkInvariants: true }), options),
-  )
+describe('the invariants of rings and maps', () => {
+  it('hold without a bug', () => run(new CounterRing({ checkInvariants: true })))
+
+  it('hold without a bug, in a map', () => runMap(true))
 
   it('stop a node before it runs a second handler on a key', async () => {
     const enter = Reflect.get(KeyQueue.prototype, 'enter')
@@ -46,8 +58,7 @@ describe('the invariants of the ring', () => {
 
   it('stop an owner that would drop its shard', async () => {
     vi.spyOn(Primary.prototype, 'demote').mockImplementation(() => {}) // it still takes itself for the owner
-    const cluster = new CounterRing()
-    await expect(run(cluster, { backups: 1 })).rejects.toMatchObject(violation('an owner never drops its shard'))
+    await expect(runMap()).rejects.toMatchObject(violation('an owner never drops its shard'))
   })
 
   it('find work that a handoff overlooks, if the expensive ones are on', async () => {
@@ -65,8 +76,7 @@ describe('the invariants of the ring', () => {
       drop.call(this, shard)
       this.bytes = bytes
     })
-    await run(new CounterRing(), { backups: 1 })
-    const checked = run(new CounterRing({ checkInvariants: true }), { backups: 1 })
-    await expect(checked).rejects.toMatchObject(violation('the totals of the copies equal the sums'))
+    await runMap()
+    await expect(runMap(true)).rejects.toMatchObject(violation('the totals of the copies equal the sums'))
   })
 })

@@ -1,5 +1,5 @@
 import { mapCheck } from '../../features/sharded-map/check.ts'
 import type { Check } from '../check.ts'
 
-/** Sharded maps and rings with backups under random faults, in virtual time. See test/features/sharded-map/README.md. */
+/** Sharded maps under random faults, in virtual time. See test/features/sharded-map/README.md. */
 export const check: Check = mapCheck('sharded-map', 360)

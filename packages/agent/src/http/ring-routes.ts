@@ -2,6 +2,7 @@ import { setImmediate as yieldToEventLoop, setTimeout as sleep } from 'node:time
 import type { FastifyInstance } from 'fastify'
 import type { HearsayNode } from 'hearsay'
 import {
+  backupsOf,
   deleteMapKey,
   describeRings,
   LIMITS,
@@ -55,7 +56,7 @@ export interface RingResponse extends Surveyed {
     /** The number of keys that the member still has to hand over to other members. */
     readonly keysToSend: number
     readonly waiting: number
-    /** The member's option `backups`. A ring without backups does not count its keys. */
+    /** The member's option `backups`. Only the ring of a sharded map has backups, and counts its keys. */
     readonly backups: number
     readonly keys: number
     /** The number of other members' keys of which it has a copy. */
@@ -168,7 +169,7 @@ async function findOwners(node: HearsayNode, query: InferOutput<typeof ownersQue
   const { placement, silent } = ring
   const shard = shardOf(key)
   const ranking = placement.owners(shard, Number(count)).map(({ name }) => name)
-  const backups = ring.backupsOf(shard)
+  const backups = backupsOf(ring, key)
   const others = backups.length > 0 ? ('backup' as const) : ('replica' as const)
   const owners = (backups.length > 0 ? [...ranking.slice(0, 1), ...backups] : ranking).map((name, i) => ({
     name,

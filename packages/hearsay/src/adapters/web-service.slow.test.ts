@@ -3,7 +3,7 @@ import session from 'express-session'
 import { Keyv } from 'keyv'
 import { describe, expect, it } from 'vitest'
 import { KEYS, type Member, start } from '../../../../test/features/sharded-map/cluster.ts'
-import { shardOf } from '../features/ring/index.ts'
+import { shardOf } from '../core/placement.ts'
 import { decodeStructured, encodeStructured } from '../plugin-api.ts'
 import { shardedMap } from '../plugins.ts'
 import { VirtualHost } from '../testing/virtual-host.ts'
@@ -151,7 +151,7 @@ describe('the session store', () => {
     }
     await net.settle(rotate())
     expect([await net.settle(members[0].map.size()), total(members, 'bytes')]).toEqual([0, 0])
-    for (const { map } of members) expect(Reflect.get(map, 'ring').backups.table.tombstones).toBeLessThan(200)
+    for (const { map } of members) expect(Reflect.get(map, 'holder').shards.local.tombstones).toBeLessThan(200)
   })
 
   // regression: anonymous-sessions-crash-the-server
@@ -159,7 +159,7 @@ describe('the session store', () => {
     const net = virtualNetwork({ plugins: [shardedMap()] })
     const node = await net.createNode()
     const map = node.shardedMap('sessions')
-    const { host } = Reflect.get(map, 'ring').context
+    const { host } = Reflect.get(map, 'holder').context
     expect(host).toBeInstanceOf(VirtualHost)
     host.maxHeapBytes = 10_000_000
     node.shardedMap('limits')

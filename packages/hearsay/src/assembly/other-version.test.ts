@@ -5,7 +5,7 @@ import { cache } from '../features/cache/index.ts'
 import { crdt } from '../features/crdt/index.ts'
 import { partition } from '../features/partition/index.ts'
 import { rendezvous } from '../replication/rendezvous/index.ts'
-import { ring } from '../features/ring/index.ts'
+import { ring, ringRegistry } from '../features/ring/index.ts'
 import { singleton } from '../features/singleton/index.ts'
 import { store } from '../features/store/index.ts'
 import { dataNetwork } from '../../../../test/support/data-node.ts'
@@ -45,7 +45,7 @@ describe('beside a live member of another version', () => {
       return new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve(void (isRunning = false))))
     })
     await net.until(() => isRunning)
-    const other = await net.createNode({ name: 'other', join: 'a', plugins: [ofOtherVersion(ring())] })
+    const other = await net.createNode({ name: 'other', join: 'a', plugins: [ring(), ofOtherVersion(ringRegistry)] })
     await net.advance(1000)
     expect([isRunning, keys.owns('k')]).toEqual([false, false])
     await expect(net.settle(keys.request('k', ''))).rejects.toThrow(/another version.*: other/)
@@ -59,7 +59,7 @@ describe('beside a live member of another version', () => {
     const net = dataNetwork()
     const node = await net.createNode({ name: 'a', plugins: [cache()] })
     const users = node.cache('users', { maxStaleMs: 5000, coalesce: 'cluster' })
-    await net.createNode({ name: 'other', join: 'a', plugins: [ofOtherVersion(ring()), ofOtherVersion(cache())] })
+    await net.createNode({ name: 'other', join: 'a', plugins: [ofOtherVersion(ringRegistry), ofOtherVersion(cache())] })
     await net.advance(10_000)
     expect(await net.settle(users.wrap('k', () => 'old'))).toBe('old')
     await net.advance(6000)

@@ -2,6 +2,7 @@ import type { DropCode } from 'hearsay-common'
 import type { LayerEvent } from './event.ts'
 import type { Message } from './message.ts'
 import type { PeerId } from './env.ts'
+import type { Candidate, Placement } from './placement.ts'
 
 /**
  * Ports are the interfaces that a layer offers to the layers above it. A layer declares the ports it needs in its
@@ -152,6 +153,41 @@ export interface QuorumLease {
   readonly knowsAllHolders: boolean
   /** Returns whether an instance is known to have asked for a lease recently. */
   hasRequested(instance: number): boolean
+}
+
+/** Another member that has a ring open. */
+export interface RingPeer {
+  readonly peer: PeerId
+  readonly instance: number
+  readonly candidate: Candidate
+}
+
+/** Says which member owns each shard of one ring, and when this node may serve a shard. */
+export interface ShardOwnership {
+  readonly ring: string
+  readonly self: Candidate
+  readonly members: readonly RingPeer[]
+  /** The object is replaced whenever the owners may have changed. */
+  readonly placement: Placement
+  /** Increases whenever the other members may have declared this node failed, and taken its shards. */
+  readonly resets: number
+  /** Whether this node knows all members, and they have all confirmed its current weight and claims. */
+  readonly isConfirmed: boolean
+  /** Whether this node still has the lease under which it got those confirmations. True if the ring needs no lease. */
+  readonly isInTerm: boolean
+  /** The peers that this node is waiting for. */
+  readonly awaited: readonly { readonly peer: PeerId; readonly isOverdue: boolean }[]
+  /** Called within the step in which any of the above may have changed. */
+  onChange: (() => void) | undefined
+  serves(shard: number): boolean
+  /** Returns a number that is equal on two members if they know the same versions of the same members. */
+  digest(ownInstance: number): number
+  /** Returns whether an instance has gone without leaving. */
+  hasFailed(instance: number): boolean
+  /** Returns whether an instance is a peer, and has said since the last reset whether it has the ring open. */
+  hasAnswered(instance: number): boolean
+  /** Tests the connection to a peer. If the peer is running but stays unreachable, all rings go on without it. */
+  checkConnection(peer: PeerId): void
 }
 
 /** Identifies a view of a ring: a counter, and a digest of the members. */

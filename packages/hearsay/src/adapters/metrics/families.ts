@@ -148,7 +148,7 @@ export const FAMILIES: readonly MetricFamily[] = [
   counter('ring_requests_total', 'Requests that this node has made, by ring.', byRing('requests')),
   counter('ring_requests_failed_total', 'Requests of this node that have failed, by ring.', byRing('failed')),
   counter('ring_keys_sent_total', 'Keys that this node has handed over, by ring.', byRing('keysSent')),
-  gauge('ring_keys', 'Keys that this node owns, by ring with backups.', byRing('keys')),
+  gauge('ring_keys', 'Keys that this node owns, by ring. Only the ring of a sharded map counts them.', byRing('keys')),
   gauge('ring_backup_keys', 'Keys of other members that this node has a copy of, by ring.', byRing('backupKeys')),
   gauge(
     'ring_keys_without_backup',

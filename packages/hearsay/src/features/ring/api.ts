@@ -11,9 +11,10 @@ export interface RingApi {
     options: RingOptions<Decoded<C>, Decoded<C>, Decoded<C>> & { readonly codec: C },
   ): Ring<Decoded<C>, Decoded<C>>
   /**
-   * Joins a ring. A ring divides keys among its members.
+   * Joins a ring. A ring divides keys among its members. It keeps no copies, so a member that crashes loses the state of
+   * its keys. Keep state that must survive a crash in a sharded map or a database.
    *
-   * @param name - 1 to 128 bytes of UTF-8.
+   * @param name - 1 to 128 bytes of UTF-8. Names that begin with `map:` belong to sharded maps.
    * @throws {HearsayError} `ERR_BUSY` if this node already has the ring open; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
    * @example
    * const node = await createNode({ plugins: [ring()] })
@@ -42,14 +43,8 @@ export interface RingOptions<Request = unknown, Response = unknown, State = unkn
   /** The per-key state that moves to a key's new owner: a `Map`, or your own hooks. Default: none. */
   readonly state?: RingState<State> | undefined
   /**
-   * The number of other members that keep a copy of each key's state, from 0 to 8. A response waits until they have the
-   * change, so that many members can crash at once without a loss. Backups prefer another zone, and then another host. The
-   * state of a key may then have 1 MiB when encoded. Requires `state`. Default: 0.
-   */
-  readonly backups?: number | undefined
-  /**
    * Lets the handlers and holds of one key run at the same time. A handler that awaits between reading and writing state
-   * then needs its own lock. Not with `backups`. Default: `false`.
+   * then needs its own lock. Default: `false`.
    */
   readonly concurrent?: boolean | undefined
   /**
@@ -152,8 +147,7 @@ export interface BalanceOptions {
 /**
  * A ring that this node has joined.
  *
- * `ready()` resolves when this node has heard from every live member and has received its keys. With `backups`, every key
- * then has all of its copies, so any member can crash. With `requireQuorum`,
+ * `ready()` resolves when this node has heard from every live member and has received its keys. With `requireQuorum`,
  * it also waits for its vote. If this node owns keys, `requireQuorum` also makes it wait for every member that might
  * still hold a lease.
  *
@@ -175,7 +169,7 @@ export interface Ring<Request = unknown, Response = unknown> extends Handle<Ring
   owners(key: string, count: number): Member[]
   /**
    * Returns whether this node is allowed to serve a key now. The node must own the key, and the previous owner must
-   * have handed it over.
+   * have handed it over. No aborted handler or hold of the key may still be running on this node.
    */
   owns(key: string): boolean
   /** Returns the members that own keys, sorted by name. */
@@ -247,8 +241,8 @@ export interface Ring<Request = unknown, Response = unknown> extends Handle<Ring
 /** The result of `ring.acquire()`. */
 export interface KeyHold {
   /**
-   * Ends the hold. With `backups`, await the result: it resolves once the backups have the key's new state. It rejects if
-   * that state cannot be encoded or saved. Further calls return the same promise.
+   * Ends the hold. Call it even if `signal` has aborted, because the key takes no other work on this node until then. The
+   * result rejects if the key's new state cannot be encoded. Further calls return the same promise.
    */
   readonly release: () => Promise<void>
   /**
@@ -283,11 +277,6 @@ export interface RingEvents extends HandleEvents {
   change: [change: RingChange]
   /** This node has received all of its newly assigned keys, and is serving them. */
   ready: []
-  /**
-   * In a ring with `backups`: all members that had some of the keys are gone, so those keys are now empty. Without
-   * `requireQuorum`, the members may only be behind a partition, and their keys return with them.
-   */
-  loss: [loss: { readonly members: readonly string[] }]
 }
 
 /** The argument of a ring's `change` event. */
@@ -325,7 +314,7 @@ export interface RingStats {
   readonly handoffTimeouts: number
   /** The number of keys with a conflict: this node received a state for the key, but already held a different state. */
   readonly conflicts: number
-  /** The option `backups`. The fields below are 0 if this node keeps no copies. */
+  /** The option `backups` of a sharded map, whose ring is named `map:NAME`. This and the fields below are 0 in other rings. */
   readonly backups: number
   /** The number of keys that this node owns. */
   readonly keys: number
@@ -335,6 +324,6 @@ export interface RingStats {
   readonly keysWithoutBackup: number
   /** The approximate memory of this node's keys and backups, in bytes. */
   readonly bytes: number
-  /** The number of `loss` events. */
+  /** The number of the map's `loss` events. */
   readonly losses: number
 }

@@ -1,7 +1,7 @@
 import { sampleItems } from 'hearsay-common'
 import type { RingContext } from './context.ts'
 import type { BalanceSettings } from './options.ts'
-import type { Candidate } from './protocol/placement.ts'
+import type { Candidate } from '../../core/placement.ts'
 
 /**
  * The number of members that this node reports its load to in each interval. They are picked at random from the members

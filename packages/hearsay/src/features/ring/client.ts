@@ -2,11 +2,11 @@ import { type ByteWriter, checkOptions, decodeUtf8, HearsayError, WAIT_RULES } f
 import type { Waiters } from 'hearsay-common/io'
 import type { TraceContext } from '../../core/trace-context.ts'
 import { OperationChannel } from '../../plugin-api/operations.ts'
-import { RemoteError, TRACE_CONTEXT } from '../rpc/index.ts'
+import { TRACE_CONTEXT } from '../rpc/index.ts'
 import type { RingRequestOptions } from './api.ts'
 import { writeChain } from './call-chain.ts'
-import type { RingContext } from './context.ts'
-import { shardOf } from './protocol/placement.ts'
+import type { BaseContext, RingContext } from './context.ts'
+import { shardOf } from '../../core/placement.ts'
 import { checkKey, decode, encode, METHODS, REPLIES, writerFor } from './wire.ts'
 
 /** The default timeout for every wait. `node.request()` has the same default. */
@@ -95,11 +95,11 @@ export class RingClient {
 
   /** Sends a request until a member serves it. */
   async #route({ key, method, payloadFor, options }: Request, trace?: TraceContext): Promise<Uint8Array> {
-    const { host, ownership, settings, call, hasQuorum } = this.#ring
+    const { host, ownership, settings, call } = this.#ring
     const { timeoutMs = DEFAULT_TIMEOUT_MS, idempotent = false, signal } = options
     const deadline = host.now() + timeoutMs
     const fail = (code: HearsayError['code'], problem: string, cause?: unknown): HearsayError =>
-      new HearsayError(code, `the request for ${settings.describeKey(key)} in ${settings.subject} ${problem}`, {
+      new HearsayError(code, `the request for key "${key}" in ${settings.subject} ${problem}`, {
         cause,
       })
     let lost: string | undefined
@@ -110,14 +110,11 @@ export class RingClient {
         : fail('ERR_MEMBER_LOST', `may have run on ${lost}, and cannot be retried: ${error.message}`, error)
     if (!ownership.hasJoined && !(await this.#waiters.wait(() => ownership.hasJoined, { signal, timeoutMs })))
       throw fail('ERR_EMPTY_RING', NOT_JOINED)
-    let isEmpty = false
     let obstacle = 'the members of the ring are not known yet'
     for (let backoffMs = MIN_BACKOFF_MS; host.now() < deadline; backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS)) {
       const { placement } = ownership
       let member = placement.owner(shardOf(key))?.name
-      // With backups, no operation should fail because the quorum is briefly gone.
-      isEmpty = member === undefined && ownership.isReady
-      if (isEmpty && (settings.backups === undefined || hasQuorum())) throw refusal(emptyRing(this.#ring))
+      if (member === undefined && ownership.isReady) throw refusal(emptyRing(this.#ring))
       for (const tried: string[] = []; member !== undefined && member !== '' && !tried.includes(member); ) {
         if (this.#isCutOff()) {
           obstacle = NO_MAJORITY
@@ -133,14 +130,6 @@ export class RingClient {
             ...(trace && { [TRACE_CONTEXT]: trace }),
           })
         } catch (error) {
-          if (error instanceof RemoteError && settings.backups !== undefined) {
-            if (error.code === 'ERR_UNAVAILABLE' && lost !== undefined)
-              throw refusal(new HearsayError(error.code, error.message))
-            if (error.code === 'ERR_MEMBER_LOST' && idempotent) {
-              lost = member
-              break
-            }
-          }
           if (!(error instanceof HearsayError)) throw error
           if (error.code === 'ERR_TIMEOUT')
             throw fail(error.code, `${this.#describeSilence(member, timeoutMs)}; it may or may not have run`, error)
@@ -170,7 +159,6 @@ export class RingClient {
       const wasCutOff = this.#isCutOff()
       await this.#waiters.wait(() => ownership.placement !== placement || this.#isCutOff() !== wasCutOff, limits)
     }
-    if (isEmpty) throw refusal(emptyRing(this.#ring))
     throw fail('ERR_TIMEOUT', `was not served within ${timeoutMs} ms: ${obstacle}`)
   }
 
@@ -182,7 +170,7 @@ export class RingClient {
 }
 
 /** Returns the error for a ring without owners. */
-export function emptyRing({ settings, hasQuorum, describeIncompatible }: RingContext): HearsayError {
+export function emptyRing({ settings, hasQuorum, describeIncompatible }: BaseContext): HearsayError {
   const advice = hasQuorum()
     ? 'join a member that has opened it with a weight above 0 and matching tags, and await ready()'
     : 'this node has no quorum; await ready(), and see node.findings() if that times out'

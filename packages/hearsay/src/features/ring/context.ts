@@ -4,51 +4,46 @@ import type { Host } from '../../host/host.ts'
 import type { BaseNode } from '../../node/base-node.ts'
 import type { RpcApi } from '../rpc/index.ts'
 import type { HookRunner } from './handoff.ts'
-import type { RingSettings } from './options.ts'
+import type { Holds } from './holds.ts'
+import type { BaseSettings, RingSettings } from './options.ts'
 import type { Ownership } from './protocol/ownership.ts'
-import type { Replication, ReplicationOwner } from './protocol/replication/replication.ts'
 
-type Counter =
-  | 'requests'
-  | 'failed'
-  | 'served'
-  | 'keysSent'
-  | 'keysReceived'
-  | 'handoffTimeouts'
-  | 'conflicts'
-  | 'losses'
+type Counter = 'requests' | 'failed' | 'served' | 'keysSent' | 'keysReceived' | 'handoffTimeouts' | 'conflicts'
 
-/** The state shared by the parts of one open ring. */
-export interface RingContext {
+/** The state and the services that every open ring has, also that of a sharded map. */
+export interface BaseContext {
   readonly node: BaseNode
-  readonly settings: RingSettings
-  /** How long the node may wait before it starts a cluster. */
-  readonly graceMs: number
+  readonly settings: BaseSettings
   readonly host: Host
   readonly ownership: Ownership
   readonly counters: Record<Counter, number>
-  readonly hooks: HookRunner
-  readonly replicate: (owner: Omit<ReplicationOwner, 'register'>) => Replication
   readonly call: RpcApi['request']
   /** Returns whether work is running in any ring of this node. */
   readonly isNodeBusy: () => boolean
   /** Returns false if the ring requires a quorum that this node does not have. */
   readonly hasQuorum: () => boolean
+  /** Returns false if the ring requires a quorum, and this node is not a voter yet. */
+  readonly hasVote: () => boolean
   /** Describes the live members that keep this node from owning keys. Returns undefined if there are none. */
   readonly describeIncompatible: () => string | undefined
   /**
    * Runs `action`, then delivers the events that it caused. Wrap every call that changes `ownership` in this function.
    */
   readonly run: <T>(action: () => T) => T
-  /**
-   * Calls `onExited` if a failed member is known not to return: it was removed or replaced, or its port on this host is
-   * closed. A refusal from another host proves nothing, because a firewall can send it.
-   */
-  readonly checkExit: (name: string, instance: number, onExited: () => void) => void
   /** Emits a warning about this ring. */
   readonly warn: (code: WarningCode, message: string) => void
-  /** Writes a line about this ring to the node's logger. */
-  readonly log: (fields: object, message: string) => void
+  /** Call it when the ring may have begun or ceased to need a lease. */
+  readonly updateLease: () => void
+  /** Tells the other members that this node has left the ring. */
+  readonly leave: () => void
+}
+
+/** The state shared by the parts of a ring that runs the application's code. */
+export interface RingContext extends BaseContext {
+  readonly settings: RingSettings
+  readonly hooks: HookRunner
+  readonly holds: Holds
+  readonly sendLoad: (member: string, load: number) => void
 }
 
 /** Like `invariant()`, for code that may run in a promise callback. It stops the node even if the error is caught. */

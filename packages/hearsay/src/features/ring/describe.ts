@@ -1,13 +1,11 @@
 import { HearsayError } from 'hearsay-common'
+import { candidate, MAX_BACKUPS, MAX_CLAIMS, MAX_WEIGHT, Placement } from '../../core/placement.ts'
 import type { Member } from '../../node/api.ts'
 import type { BaseNode } from '../../node/base-node.ts'
 import { arrayOf, isCount, numberUpTo, objectOf, textUpTo } from '../../plugin-api/shape.ts'
 import { decodeBounded } from '../../plugin-api/structured-codec.ts'
 import type { RpcApi } from '../rpc/index.ts'
 import type { RingStats } from './api.ts'
-import { type Candidate, candidate, Placement } from './protocol/placement.ts'
-import { MAX_CLAIMS, MAX_WEIGHT } from './protocol/protocol.ts'
-import { MAX_BACKUPS, View } from './protocol/replication/view.ts'
 
 /** The rpc method that returns a member's {@link RingReport}s, in the `structured` codec. */
 export const DESCRIBE_METHOD = 'hearsay.ring.describe'
@@ -47,8 +45,6 @@ export interface RingDescription {
   readonly name: string
   readonly participants: readonly RingParticipant[]
   readonly placement: Placement
-  /** Returns the names of the members that keep a shard's backups. */
-  backupsOf(shard: number): string[]
 }
 
 /**
@@ -71,21 +67,7 @@ export async function describeRings(node: BaseNode & RpcApi): Promise<{ rings: R
     const candidates = participants.map(({ member, weight, claims }) =>
       candidate(member.name, weight, member.zone, claims),
     )
-    const placement = new Placement(candidates)
-    const holders = participants.map(({ member: { host }, backups }, id) => ({
-      ...(candidates[id] as Candidate),
-      id,
-      instance: id,
-      host,
-      backups,
-    }))
-    const view = new View({ number: 0, digest: 0 }, holders)
-    const backupsOf = (shard: number): string[] =>
-      view
-        .holdersOf(shard)
-        .slice(1)
-        .map((holder) => holder.name)
-    return { name, participants, placement, backupsOf }
+    return { name, participants, placement: new Placement(candidates) }
   })
   return { rings: rings.sort(byName), silent: members.filter((_, i) => !answers[i]).map(({ name }) => name) }
 }

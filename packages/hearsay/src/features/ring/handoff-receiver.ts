@@ -2,14 +2,12 @@ import { type ByteReader, errorMessage, HearsayError } from 'hearsay-common'
 import type { RingContext } from './context.ts'
 import type { HandoffSender } from './handoff-sender.ts'
 import { BATCH_WAIT_MS, type KeyState, MAX_BATCH_KEYS, OUTCOMES, settledWithin } from './handoff.ts'
-import type { Holds } from './holds.ts'
-import { andThen, type KeyStates } from './key-states.ts'
-import { shardOf } from './protocol/placement.ts'
+import type { KeyStates } from './key-states.ts'
+import { shardOf } from '../../core/placement.ts'
 
 /** Installs the state of each key that a previous owner hands over. Acknowledges a state only after installing it. */
 export class HandoffReceiver {
   readonly #ring: RingContext
-  readonly #holds: Holds
   readonly #sender: HandoffSender
   readonly #states: KeyStates | undefined
   readonly #onReceived: (key: string) => void
@@ -21,7 +19,6 @@ export class HandoffReceiver {
 
   constructor(
     ring: RingContext,
-    holds: Holds,
     sender: HandoffSender,
     states: KeyStates | undefined,
     onReceived: (key: string) => void,
@@ -29,7 +26,6 @@ export class HandoffReceiver {
     this.#states = states
     this.#onReceived = onReceived
     this.#ring = ring
-    this.#holds = holds
     this.#sender = sender
   }
 
@@ -57,26 +53,22 @@ export class HandoffReceiver {
   }
 
   async #install(state: KeyState, from: string, previous: Promise<unknown> | undefined): Promise<number> {
-    const { hooks, ownership, counters, settings, warn } = this.#ring
+    const { hooks, holds, ownership, counters, warn } = this.#ring
     const { key } = state
     if (previous !== undefined) await previous
     if (!ownership.isOwner(shardOf(key)) || this.#sender.isSending(key)) return OUTCOMES.refused
     if (hooks.isWriting(key)) return OUTCOMES.failed // a hook that has timed out could overwrite this state
     const states = this.#states
     // Work that is running has read a state that this one may replace, and would write that back.
-    for (const stale of settings.merge || settings.backups ? [] : this.#holds.evictable(key)) {
-      states?.onCutOff(key)
-      stale.onEvict?.(new HearsayError('ERR_MEMBER_LOST', `${from} has also served key "${key}" during this work`))
-      stale.release()
-    }
-    const isIdle = !this.#holds.has(key)
-    const hold = this.#holds.add(key, false) // eviction would leave the state behind
+    if (holds.has(key))
+      holds.evict(key, new HearsayError('ERR_MEMBER_LOST', `${from} has also served key "${key}" during this work`))
+    const hold = holds.add(key, false) // eviction would leave the state behind
     const timeout = new AbortController()
     try {
       const install = (): unknown => {
         if (states === undefined) throw new Error('this member opened the ring without the option "state"')
         this.#onReceived(key)
-        return andThen(isIdle && states.undoLateWrites(key), () => states.install(state, from, timeout))
+        return states.install(state, from, timeout)
       }
       await hooks.write(key, install, hold.release)
       counters.keysReceived++

@@ -3,9 +3,9 @@ import { invariant } from '../../core/invariant.ts'
 import { inBackground, invariantOf, type RingContext } from './context.ts'
 import { BATCH_WAIT_MS, type KeyState, MAX_BATCH_KEYS, OUTCOMES, settledWithin } from './handoff.ts'
 import type { Hold, Holds } from './holds.ts'
-import { andThen, type KeyStates } from './key-states.ts'
+import type { KeyStates } from './key-states.ts'
 import { Loans } from './loans.ts'
-import { shardOf } from './protocol/placement.ts'
+import { shardOf } from '../../core/placement.ts'
 import { METHODS, writerFor } from './wire.ts'
 
 const MAX_BATCH_BYTES = 1024 * 1024
@@ -56,10 +56,10 @@ export class HandoffSender {
   readonly #cancelEvictions = new Map<string, () => void>()
   #isClosed = false
 
-  constructor(ring: RingContext, holds: Holds, owner: SenderOwner) {
+  constructor(ring: RingContext, owner: SenderOwner) {
     this.loans = new Loans(ring.host)
     this.#ring = ring
-    this.#holds = holds
+    this.#holds = ring.holds
     this.#owner = owner
   }
 
@@ -96,9 +96,8 @@ export class HandoffSender {
    * request can be admitted now. See {@link Loans}.
    */
   lend(key: string): Hold | undefined {
-    const { ownership, hooks, settings } = this.#ring
-    const isLent =
-      this.loans.isOpen(key) && ownership.isInTerm && !hooks.isWriting(key) && settings.backups === undefined
+    const { ownership, hooks } = this.#ring
+    const isLent = this.loans.isOpen(key) && ownership.isInTerm && !hooks.isWriting(key) && !this.#holds.isCutOff(key)
     return isLent && this.#holds.has(key) ? this.#holds.add(key) : undefined
   }
 
@@ -188,12 +187,12 @@ export class HandoffSender {
     const option = specialMs === undefined ? 'handoffTimeoutMs' : "the shutdown's timeoutMs"
     const holds = this.#holds.evictable(key)
     const evict = (): void => {
-      const message = `${settings.describeKey(key)} had to move, but was still in use after ${delayMs} ms: finish sooner, or raise ${option}`
-      for (const hold of this.#holds.evictable(key).filter((other) => holds.includes(other))) {
+      const message = `key "${key}" had to move, but was still in use after ${delayMs} ms: finish sooner, or raise ${option}`
+      const late = this.#holds.evictable(key).filter((hold) => holds.includes(hold))
+      if (late.length > 0) {
         warn('ERR_HANDOFF_TIMEOUT', message)
         this.#owner.onEvicted(key)
-        hold.onEvict?.(new HearsayError('ERR_TIMEOUT', message))
-        hold.release()
+        this.#holds.evict(key, new HearsayError('ERR_TIMEOUT', message), late)
       }
       this.#cancelEvictions.delete(key)
       if (this.#holds.has(key) && this.#outgoing.has(key)) this.#scheduleEviction(key, false)
@@ -237,7 +236,7 @@ export class HandoffSender {
         continue
       }
       this.#sending.set(key, owner)
-      const read = this.#ring.hooks.call(() => andThen(states.undoLateWrites(key), () => states.outgoing(key)))
+      const read = this.#ring.hooks.call(() => states.outgoing(key))
       inBackground(this.#move(key, read, owner, batch, states))
       reads.push(read)
     }

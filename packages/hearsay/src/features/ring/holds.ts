@@ -2,23 +2,38 @@ import type { HearsayError } from 'hearsay-common'
 
 /** Represents work in progress on a key. The key does not move until the hold is released or evicted. */
 export interface Hold {
-  isEvictable: boolean
-  /** Releases the hold. Further calls have no effect. */
+  /** False for the ring's own holds. */
+  readonly isEvictable: boolean
+  /** Call it when the work has ended, also if it was cut off. Further calls have no effect. */
   readonly release: () => void
-  isReleased: boolean
-  onRelease?: () => void
-  /** Called if this node loses the key before the hold is released. */
-  onEvict?: (error: HearsayError) => void
+  /** Whether the work has lost its key, and has been told to stop. */
+  isCutOff: boolean
+  onCutOff?: (error: HearsayError) => void
+  /** Called when the hold no longer keeps its key from moving. */
+  onFree?: () => void
 }
 
-/** The keys that this node is working on. */
+/** The services that {@link Holds} needs from its ring. */
+interface HoldsOwner {
+  now(): number
+  /** Called when no hold keeps a key from moving any more. */
+  onFree(key: string): void
+  /** Called when the last work that was cut off from a key has ended. */
+  onCutOffEnded(key: string): void
+}
+
+/**
+ * The keys that this node is working on. The ring can tell work to stop, but cannot make it stop. Work that has been cut off
+ * may therefore still write, so its key takes no other work on this node until it has ended.
+ */
 export class Holds {
   readonly #byKey = new Map<string, Set<Hold>>()
-  readonly #onFree: (key: string) => void
+  /** The work that has been cut off, and is still running. */
+  readonly #cutOff = new Map<string, { readonly holds: Set<Hold>; readonly since: number }>()
+  readonly #owner: HoldsOwner
 
-  /** @param onFree - Called when the last hold of a key ends. */
-  constructor(onFree: (key: string) => void) {
-    this.#onFree = onFree
+  constructor(owner: HoldsOwner) {
+    this.#owner = owner
   }
 
   has(key: string): boolean {
@@ -33,32 +48,63 @@ export class Holds {
     return this.#byKey.keys()
   }
 
-  add(key: string, isEvictable = true): Hold {
-    const holds = this.#byKey.get(key) ?? new Set<Hold>()
-    const hold: Hold = {
-      isEvictable,
-      isReleased: false,
-      release: () => {
-        if (!holds.delete(hold)) return
-        hold.isReleased = true
-        if (holds.size === 0) {
-          this.#byKey.delete(key)
-          this.#onFree(key)
-        }
-        hold.onRelease?.()
-      },
-    }
-    this.#byKey.set(key, holds.add(hold))
-    return hold
+  /** Returns whether work that has lost a key is still running. */
+  isCutOff(key: string): boolean {
+    return this.#cutOff.has(key)
   }
 
-  /** Signals the holder of every key to stop. Each key stays held until its holder has stopped. */
-  abortAll(error: HearsayError): void {
-    for (const hold of [...this.#byKey.values()].flatMap((holds) => [...holds])) hold.onEvict?.(error)
+  /** Returns the keys whose work is still running, although it was cut off before a time. */
+  cutOffBefore(time: number): string[] {
+    return [...this.#cutOff].flatMap(([key, { since }]) => (since < time ? key : []))
+  }
+
+  add(key: string, isEvictable = true): Hold {
+    const release = (): void => {
+      const running = this.#cutOff.get(key)?.holds
+      if (running?.delete(hold) === true && running.size === 0) {
+        this.#cutOff.delete(key)
+        this.#owner.onCutOffEnded(key)
+      }
+      this.#free(key, hold)
+    }
+    const hold: Hold = { isEvictable, isCutOff: false, release }
+    this.#byKey.set(key, (this.#byKey.get(key) ?? new Set<Hold>()).add(hold))
+    return hold
   }
 
   /** Returns the holds that the application has on a key. Excludes the ring's internal holds. */
   evictable(key: string): Hold[] {
     return [...(this.#byKey.get(key) ?? [])].filter(({ isEvictable }) => isEvictable)
+  }
+
+  /** Cuts off the work on every key. Each key stays held until its work has ended, or is evicted. */
+  cutOffAll(error: HearsayError): void {
+    for (const key of [...this.keys()]) for (const hold of this.evictable(key)) this.#cut(key, hold, error)
+  }
+
+  /** Cuts off work on a key, and lets the key move without waiting for that work. */
+  evict(key: string, error: HearsayError, holds: readonly Hold[] = this.evictable(key)): void {
+    for (const hold of holds) this.#cut(key, hold, error)
+    for (const hold of holds) this.#free(key, hold)
+  }
+
+  #cut(key: string, hold: Hold, error: HearsayError): void {
+    // The abort listener of one hold may have released another.
+    if (hold.isCutOff || this.#byKey.get(key)?.has(hold) !== true) return
+    const running = this.#cutOff.get(key) ?? { holds: new Set(), since: this.#owner.now() }
+    this.#cutOff.set(key, running)
+    running.holds.add(hold)
+    hold.isCutOff = true
+    hold.onCutOff?.(error)
+  }
+
+  #free(key: string, hold: Hold): void {
+    const holds = this.#byKey.get(key)
+    if (holds?.delete(hold) !== true) return
+    if (holds.size === 0) {
+      this.#byKey.delete(key)
+      this.#owner.onFree(key)
+    }
+    hold.onFree?.()
   }
 }

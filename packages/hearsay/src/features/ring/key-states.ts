@@ -5,7 +5,7 @@ import { encodeStructured } from '../../plugin-api/structured-codec.ts'
 import type { RingState } from './api.ts'
 import type { RingContext } from './context.ts'
 import type { KeyState } from './handoff.ts'
-import { shardOf } from './protocol/placement.ts'
+import { shardOf } from '../../core/placement.ts'
 import { checkWellFormed, decode, encode } from './wire.ts'
 
 /** A value, or a promise of it. The usual case, a `Map` and a synchronous handler, needs no promise. */
@@ -20,7 +20,7 @@ interface Overlap {
   valid: Uint8Array | undefined | Error
 }
 
-/** A larger state is not encoded around each request, unless the ring has backups. */
+/** A larger state is not encoded around each request. */
 const MAX_CHECKED_BYTES = 65_536
 /** The number of keys whose latest change is remembered. */
 const MAX_CHANGES = 100_000
@@ -32,10 +32,14 @@ export function andThen<T, R>(value: Eventual<T>, use: (value: T) => Eventual<R>
 
 /** The application's `state`, with what the ring knows about each key. */
 export class KeyStates {
-  protected readonly ring: RingContext
-  protected readonly state: RingState<unknown>
-  /** The states that this node's codec rejects. They stay encoded, and move on like any other. */
-  protected readonly undecodable: Map<string, { readonly bytes: Uint8Array; readonly error: Error }> = new Map()
+  readonly #ring: RingContext
+  readonly #state: RingState<unknown>
+  /**
+   * The keys whose true state is not in `state`. It stays encoded, and moves on like any other. That has two causes:
+   * - With an `error`, this node's codec rejects it.
+   * - Otherwise it is deferred, because work that was cut off could overwrite it in `state`.
+   */
+  readonly #encoded = new Map<string, { readonly bytes: Uint8Array | undefined; readonly error?: Error }>()
   /** When keys were last changed, on this node's clock. The later change wins a conflict. */
   readonly #changedAt = new BoundedMap<string, number>(MAX_CHANGES)
   /**
@@ -45,32 +49,30 @@ export class KeyStates {
   readonly #lossy = new Map<string, { readonly received: Uint8Array; readonly decoded: Uint8Array }>()
   readonly #large = new Set<string>()
   readonly #overlaps = new Map<string, Overlap>()
-  /** The keys on which work that was cut off is still running, each with the state that it has without that work. */
-  readonly #cutOff = new Map<
-    string,
-    { running: number; valid?: { readonly bytes: Uint8Array | undefined } | undefined }
-  >()
 
   constructor(ring: RingContext, state: RingState<unknown>) {
-    this.ring = ring
-    this.state = state
+    this.#ring = ring
+    this.#state = state
   }
 
   keys(): string[] {
-    const keys = [...this.state.keys(), ...this.undecodable.keys()]
-    const deleted = [...this.#cutOff].flatMap(([key, { valid }]) => (valid?.bytes ? key : []))
-    return deleted.length === 0 ? keys : [...new Set([...keys, ...deleted])]
+    const others = [...this.#encoded].flatMap(([key, { bytes }]) => (bytes === undefined ? [] : key))
+    return [...this.#state.keys()].filter((key) => !this.#encoded.has(key)).concat(others)
   }
 
   /** Returns whether `state` has the key's current state. */
   isCurrent(key: string): boolean {
-    return !this.undecodable.has(key)
+    return !this.#encoded.has(key)
   }
 
-  /** Called when the application may change a key outside of a handler or hold. Such changes must not be undone. */
-  onDirectUse(key: string): void {
-    const known = this.#cutOff.get(key)
-    if (known !== undefined) known.valid = undefined
+  /** Returns whether the key's state has left or arrived while work that was cut off was running. */
+  isDeferred(key: string): boolean {
+    return this.#encoded.has(key) && this.#encoded.get(key)?.error === undefined
+  }
+
+  /** Puts a deferred state into `state`, and so discards whatever the work that was cut off has written. */
+  restore(key: string): unknown {
+    return this.#put(key, this.#encoded.get(key)?.bytes)
   }
 
   /**
@@ -79,15 +81,18 @@ export class KeyStates {
    * @throws {HearsayError} `ERR_UNDECODABLE`
    */
   begin(key: string): Eventual<Commit> {
-    const { concurrent, checksState, normalizesState } = this.ring.settings
-    const prepared = andThen(concurrent ? undefined : this.undoLateWrites(key), () => this.prepare(key))
-    if (!concurrent || !checksState)
-      return normalizesState ? andThen(prepared, (commit) => () => andThen(this.#normalize(key), commit)) : prepared
-    return andThen(prepared, (commit) => {
-      const overlap = this.#overlaps.get(key) ?? { running: 0, valid: undefined }
-      this.#overlaps.set(key, overlap)
-      overlap.running++
-      return () => (this.#endWork(key) && normalizesState ? andThen(this.#normalize(key), commit) : commit())
+    const { concurrent, checksState, normalizesState } = this.#ring.settings
+    return andThen(this.#prepare(key), (check) => {
+      if (concurrent && checksState) {
+        const overlap = this.#overlaps.get(key) ?? { running: 0, valid: undefined }
+        this.#overlaps.set(key, overlap)
+        overlap.running++
+      }
+      return () => {
+        const isLast = this.#endWork(key)
+        if (this.#encoded.has(key)) return undefined // the work was cut off, and the state has been replaced since
+        return isLast && normalizesState ? andThen(this.#normalize(key), check) : check()
+      }
     })
   }
 
@@ -99,7 +104,7 @@ export class KeyStates {
     return true
   }
 
-  /** Called when a state leaves or arrives, after which work that was cut off has nothing to restore. */
+  /** Called when a state is replaced. Other work that is running must then not put the previous one back. */
   #forgetValid(key: string): void {
     const overlap = this.#overlaps.get(key)
     if (overlap !== undefined) overlap.valid = new Error('the state has been replaced')
@@ -110,27 +115,30 @@ export class KeyStates {
     const bytes = this.#tryRead(key)
     const received = bytes instanceof Uint8Array ? this.#tryDecode(bytes) : undefined
     if (received === undefined || received instanceof Error) return undefined
-    return isSamePlainValue(this.state.get(key), received.value)
+    return isSamePlainValue(this.#state.get(key), received.value)
       ? undefined
       : this.#set(key, received.value, new AbortController())
   }
 
-  protected prepare(key: string): Eventual<Commit> {
-    const { settings } = this.ring
-    this.assertDecodable(key)
-    if (!settings.checksState || (this.#large.has(key) && !this.#cutOff.has(key))) return () => this.onChanged(key)
+  #prepare(key: string): Eventual<Commit> {
+    const { settings } = this.#ring
+    const cause = this.#encoded.get(key)?.error
+    if (cause !== undefined) {
+      const message = `key "${key}": ${cause.message}, or delete the state with ring.deleteState()`
+      throw new HearsayError('ERR_UNDECODABLE', message, { cause })
+    }
+    if (!settings.checksState || this.#large.has(key)) return () => this.#onChanged(key)
     const check = (before: Uint8Array | undefined | Error, overlap: Overlap | undefined): Eventual<void> =>
       andThen(this.#tryRead(key), (after) => {
         if (after instanceof Error) {
           // Only the last of several handlers can restore, and only if no unchecked one can have changed the state.
-          const mayRestore = overlap?.running === 0 && this.state instanceof Map && !this.#large.has(key)
+          const mayRestore = overlap?.running === 0 && this.#state instanceof Map && !this.#large.has(key)
           const valid = overlap === undefined ? before : mayRestore ? overlap.valid : after
-          return andThen(valid instanceof Error ? undefined : this.put(key, valid), () => Promise.reject(after))
+          return andThen(valid instanceof Error ? undefined : this.#put(key, valid), () => Promise.reject(after))
         }
         if (overlap !== undefined) overlap.valid = after
-        this.remember(key, after)
         if ((after?.length ?? 0) > MAX_CHECKED_BYTES) this.#large.add(key)
-        return before instanceof Error || !isSame(before, after) ? this.onChanged(key) : undefined
+        return before instanceof Error || !isSame(before, after) ? this.#onChanged(key) : undefined
       })
     return andThen(this.#tryRead(key), (before) => {
       if (settings.concurrent && !this.#overlaps.has(key)) this.#overlaps.set(key, { running: 0, valid: before })
@@ -139,46 +147,18 @@ export class KeyStates {
     })
   }
 
-  /** Called when running work loses its key. {@link onCutOffEnded} follows when that work has ended. */
-  onCutOff(key: string): void {
-    const { checksState, merge, backups } = this.ring.settings
-    if (backups === undefined && (!checksState || merge !== undefined)) return
-    const known = this.#cutOff.get(key) ?? { running: 0 }
-    known.running++
-    known.valid = undefined // the state moves as it is now
-    this.#cutOff.set(key, known)
-  }
-
-  /** @param isIdle - Whether no other work has the key. Otherwise the next work undoes the late writes. */
-  onCutOffEnded(key: string, isIdle: boolean): unknown {
-    this.#endWork(key)
-    const known = this.#cutOff.get(key)
-    if (known !== undefined) known.running--
-    return isIdle ? this.undoLateWrites(key) : undefined
-  }
-
-  /** Removes what cut-off work has written since the key's state last left, arrived or was committed. */
-  undoLateWrites(key: string): Eventual<unknown> {
-    const { valid, running = 0 } = this.#cutOff.get(key) ?? {}
-    if (running <= 0) this.#cutOff.delete(key)
-    if (valid === undefined) return undefined
-    return andThen(this.#tryRead(key), (bytes) =>
-      bytes instanceof Error || !isSame(bytes, valid.bytes) ? this.put(key, valid.bytes) : undefined,
-    )
-  }
-
   /** Deletes a key's state, even if it cannot be decoded. Returns whether there was one. */
   async discard(key: string): Promise<boolean> {
-    const existed = this.undecodable.has(key) || (await this.ring.hooks.call(() => this.state.get(key))) !== undefined
-    await this.ring.hooks.write(key, () => this.remove(key))
+    const existed = this.#encoded.has(key) || (await this.#ring.hooks.call(() => this.#state.get(key))) !== undefined
+    await this.#ring.hooks.write(key, () => this.remove(key))
     return existed
   }
 
   /** Returns what a key's next owner needs, or undefined if it needs nothing. */
   outgoing(key: string): Eventual<KeyState | undefined> {
-    return andThen(this.read(key), (bytes) => {
+    return andThen(this.#read(key), (bytes) => {
       const changedAt = this.#changedAt.get(key)
-      return bytes && { key, bytes, ageMs: changedAt === undefined ? undefined : this.ring.host.elapsed() - changedAt }
+      return bytes && { key, bytes, ageMs: changedAt === undefined ? undefined : this.#ring.host.elapsed() - changedAt }
     })
   }
 
@@ -186,29 +166,34 @@ export class KeyStates {
   remove(key: string): unknown {
     this.#changedAt.delete(key)
     this.#large.delete(key)
-    this.#lossy.delete(key)
-    this.#forgetValid(key)
-    this.remember(key, undefined)
-    return this.undecodable.delete(key) || this.state.delete(key)
+    const removal = this.#put(key, undefined)
+    return this.#ring.holds.isCutOff(key) ? this.#state.delete(key) : removal
   }
 
   /** Installs a state from a key's previous owner. If the hooks are synchronous, `get` and `set` run in the same tick. */
   install({ key, bytes, ageMs }: KeyState, from: string, timeout: AbortController): unknown {
-    const { settings, ownership, counters, host, warn } = this.ring
+    const { settings, ownership, counters, host, holds, warn } = this.#ring
     const changedAt = ageMs === undefined ? undefined : host.elapsed() - ageMs
     const accept = (): unknown => {
       if (changedAt === undefined) this.#changedAt.delete(key)
-      else this.onChanged(key, changedAt)
-      return this.put(key, bytes, timeout)
+      else this.#onChanged(key, changedAt)
+      return this.#put(key, bytes, timeout)
     }
-    return andThen(this.state.get(key), (local) => {
-      const kept = this.undecodable.get(key)?.bytes
-      if (local === undefined && kept === undefined) return accept()
-      if (sameBytes(kept ?? this.#encode(key, local), bytes)) return this.remember(key, bytes)
+    const kept = this.#encoded.get(key)
+    return andThen(kept === undefined ? this.#state.get(key) : undefined, (value) => {
+      const existing = value === undefined ? kept?.bytes : this.#encode(key, value)
+      if (existing === undefined) return accept()
+      if (sameBytes(existing, bytes)) return undefined
       counters.conflicts++
-      const received = kept === undefined ? settings.merge && this.#tryDecode(bytes) : undefined
-      if (received !== undefined && !(received instanceof Error))
-        return this.#set(key, settings.merge?.(local, received.value, key), timeout)
+      if (settings.merge !== undefined) {
+        const local = kept === undefined ? { value } : this.#tryDecode(existing)
+        const received = this.#tryDecode(bytes)
+        if (!(local instanceof Error || received instanceof Error)) {
+          const merged = settings.merge(local.value, received.value, key)
+          const isPlain = kept === undefined && !holds.isCutOff(key)
+          return isPlain ? this.#set(key, merged, timeout) : this.#put(key, encode(settings, merged, 'state'), timeout)
+        }
+      }
       const ours = this.#changedAt.get(key) ?? -Infinity
       const theirs = changedAt ?? -Infinity
       const keepsLocal = changedAt === undefined ? ownership.serves(shardOf(key)) : ours > theirs
@@ -220,10 +205,9 @@ export class KeyStates {
   }
 
   /** Returns a key's encoded state. @throws {HearsayError} If the codec rejects it. */
-  protected read(key: string): Eventual<Uint8Array | undefined> {
-    const kept = this.undecodable.get(key)
-    if (kept !== undefined) return kept.bytes
-    return andThen(this.state.get(key), (value) => {
+  #read(key: string): Eventual<Uint8Array | undefined> {
+    if (this.#encoded.has(key)) return this.#encoded.get(key)?.bytes
+    return andThen(this.#state.get(key), (value) => {
       if (value === undefined) return void this.#lossy.delete(key)
       checkWellFormed(key)
       return this.#encode(key, value)
@@ -231,7 +215,7 @@ export class KeyStates {
   }
 
   #encode(key: string, value: unknown): Uint8Array {
-    const bytes = encode(this.ring.settings, value, 'state')
+    const bytes = encode(this.#ring.settings, value, 'state')
     const lossy = this.#lossy.get(key)
     if (lossy !== undefined && sameBytes(bytes, lossy.decoded)) return lossy.received
     this.#lossy.delete(key)
@@ -240,7 +224,7 @@ export class KeyStates {
 
   #keepIfLossy(key: string, received: Uint8Array, value: unknown): void {
     try {
-      const decoded = encode(this.ring.settings, value, 'state')
+      const decoded = encode(this.#ring.settings, value, 'state')
       if (!sameBytes(decoded, received) && isPartOf(parseJson(decoded), parseJson(received)))
         this.#lossy.set(key, { received: received.slice(), decoded })
     } catch {
@@ -248,45 +232,34 @@ export class KeyStates {
     }
   }
 
-  /** Replaces a key's state with an encoded one, or with none. */
-  protected put(key: string, bytes: Uint8Array | undefined, timeout: AbortController = new AbortController()): unknown {
-    const decoded = bytes && this.#tryDecode(bytes)
-    this.remember(key, bytes)
-    this.undecodable.delete(key)
+  /** Replaces a key's state with an encoded one, or with none. Defers that while work that was cut off is running. */
+  #put(key: string, bytes: Uint8Array | undefined, timeout: AbortController = new AbortController()): unknown {
+    const { holds, settings, warn } = this.#ring
     this.#lossy.delete(key)
     this.#forgetValid(key)
-    if (bytes === undefined || decoded === undefined) return this.state.delete(key)
-    if (!(decoded instanceof Error)) {
-      if (this.ring.settings.codecs.state instanceof SchemaCodec) this.#keepIfLossy(key, bytes, decoded.value)
-      return this.#set(key, decoded.value, timeout)
+    if (holds.isCutOff(key)) return void this.#encoded.set(key, { bytes })
+    const decoded = bytes && this.#tryDecode(bytes)
+    if (decoded instanceof Error) {
+      const advice = 'Requests for that key fail until a member can decode it, or you call ring.deleteState()'
+      warn('ERR_UNDECODABLE', `key "${key}": ${decoded.message}. ${advice}`)
+      this.#encoded.set(key, { bytes, error: decoded })
+      return this.#state.delete(key)
     }
-    const advice = 'Requests for that key fail until a member can decode it, or you call ring.deleteState()'
-    this.ring.warn('ERR_UNDECODABLE', `key "${key}": ${decoded.message}. ${advice}`)
-    this.undecodable.set(key, { bytes, error: decoded })
-    return this.state.delete(key)
+    if (bytes && decoded && settings.codecs.state instanceof SchemaCodec) this.#keepIfLossy(key, bytes, decoded.value)
+    const kept = this.#encoded.get(key)
+    const writing = decoded === undefined ? this.#state.delete(key) : this.#set(key, decoded.value, timeout)
+    return andThen(writing, () => this.#encoded.get(key) === kept && this.#encoded.delete(key))
   }
 
-  protected onChanged(key: string, at: number = this.ring.host.elapsed()): void {
+  #onChanged(key: string, at: number = this.#ring.host.elapsed()): void {
     this.#lossy.delete(key)
-    if (this.ring.settings.merge !== undefined) return
+    if (this.#ring.settings.merge !== undefined) return
     this.#changedAt.delete(key)
     this.#changedAt.set(key, at)
   }
 
-  protected assertDecodable(key: string): void {
-    const cause = this.undecodable.get(key)?.error
-    if (cause === undefined) return
-    const message = `key "${key}": ${cause.message}, or delete the state with ring.deleteState()`
-    throw new HearsayError('ERR_UNDECODABLE', message, { cause })
-  }
-
-  protected remember(key: string, bytes: Uint8Array | undefined): void {
-    const known = this.#cutOff.get(key)
-    if (known !== undefined) known.valid = { bytes }
-  }
-
   #set(key: string, value: unknown, timeout: AbortController): unknown {
-    return this.state.set(key, value, {
+    return this.#state.set(key, value, {
       get signal() {
         return timeout.signal // created on first use
       },
@@ -295,7 +268,7 @@ export class KeyStates {
 
   #tryDecode(bytes: Uint8Array): { readonly value: unknown } | Error {
     try {
-      return { value: decode(this.ring.settings, bytes, 'state') }
+      return { value: decode(this.#ring.settings, bytes, 'state') }
     } catch (error) {
       return error as Error
     }
@@ -303,7 +276,7 @@ export class KeyStates {
 
   #tryRead(key: string): Eventual<Uint8Array | undefined | Error> {
     try {
-      const read = this.read(key)
+      const read = this.#read(key)
       return isThenable(read) ? Promise.resolve(read).catch((error: unknown) => badState(key, error)) : read
     } catch (error) {
       return badState(key, error)
@@ -312,12 +285,12 @@ export class KeyStates {
 }
 
 /** Returns whether two encoded states are equal. */
-export function isSame(a: Uint8Array | undefined, b: Uint8Array | undefined): boolean {
+function isSame(a: Uint8Array | undefined, b: Uint8Array | undefined): boolean {
   return a === undefined || b === undefined ? a === b : sameBytes(a, b)
 }
 
 /** Returns the error for a state that a handler has left, and that cannot be sent to another member. */
-export function badState(key: string, cause: unknown): HearsayError {
+function badState(key: string, cause: unknown): HearsayError {
   const code = cause instanceof HearsayError ? cause.code : 'ERR_BAD_OPTION'
   return new HearsayError(code, `the state of key "${key}" was rejected: ${errorMessage(cause)}`, { cause })
 }

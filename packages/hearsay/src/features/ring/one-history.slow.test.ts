@@ -1,6 +1,6 @@
 import * as v from 'valibot'
 import { describe, expect, it, vi } from 'vitest'
-import { virtualNetwork } from '../../testing/index.ts'
+import { type VirtualNetwork, virtualNetwork } from '../../testing/index.ts'
 import { type OpenRing, type RingOptions, ring } from './index.ts'
 
 const KEYS = Array.from({ length: 60 }, (_, i) => `key-${i}`)
@@ -38,13 +38,10 @@ async function start(size: number, options: Options, expected?: number) {
   return { net, members: members as [Member, Member, Member], add, ask, askAll }
 }
 
-describe.each([0, 1])('a key in a ring with %i backups', (backups) => {
-  const register: Options = (state) => ({ ...REGISTER(state), backups })
-
+describe('a key in a ring', () => {
   // regression: ring-interleaves-operations-on-one-key
   it('has one handler at a time, although the handler awaits', async () => {
     const { net, members } = await start(3, (state: Map<string, number>) => ({
-      backups,
       async handle(key) {
         const next = (state.get(key) ?? 0) + 1
         await net.sleep(5)
@@ -65,7 +62,6 @@ describe.each([0, 1])('a key in a ring with %i backups', (backups) => {
   ])('is not served from the old state after a %s, if the next owner %s', async (fault, then) => {
     const database = new Map<string, number>()
     const account: Options = (state: Map<string, number>) => ({
-      backups,
       requireQuorum: true,
       handle(key, change: number) {
         const balance = (state.get(key) ?? database.get(key) ?? 0) + change
@@ -100,7 +96,7 @@ describe.each([0, 1])('a key in a ring with %i backups', (backups) => {
 
   // regression: healed-partition-keeps-the-older-ring-state
   it('keeps the state that changed during a partition', async () => {
-    const { net, members, askAll } = await start(3, register)
+    const { net, members, askAll } = await start(3, REGISTER)
     const [a, b, c] = members
     await askAll(a, 'old')
     net.partition([c.node], [a.node, b.node])
@@ -114,7 +110,7 @@ describe.each([0, 1])('a key in a ring with %i backups', (backups) => {
   // regression: schema-with-date-loses-ring-state
   it('fails the request whose state could never move, and keeps the previous state', async () => {
     const codec = { state: v.object({ at: v.union([v.date(), v.number()]) }) }
-    const { members, ask } = await start(1, (state) => ({ ...register(state), codec: codec as object }))
+    const { members, ask } = await start(1, (state) => ({ ...REGISTER(state), codec: codec as object }))
     await ask(members[0], 'k', { at: 1 })
     expect(await ask(members[0], 'k', { at: new Date(0) })).toBe('ERR_BAD_OPTION')
     expect(await ask(members[0], 'k')).toEqual({ at: 1 })
@@ -123,12 +119,12 @@ describe.each([0, 1])('a key in a ring with %i backups', (backups) => {
   // regression: one-bad-ring-state-stalls-rollout
   it('fails only itself if a new release cannot decode it, and can be deleted', async () => {
     const { net, members, add, ask, askAll } = await start(1, (state) => ({
-      ...register(state),
+      ...REGISTER(state),
       codec: { state: 'json' },
     }))
     await askAll(members[0], 'text')
     await ask(members[0], 'bad', 7)
-    const next = await add((state) => ({ ...register(state), codec: { state: v.string() } as object }))
+    const next = await add((state) => ({ ...REGISTER(state), codec: { state: v.string() } as object }))
     await net.settle(next.ring.ready())
     expect(await net.settle(members[0].node.leave())).toEqual({ unconfirmed: [] })
     expect([await askAll(next), await ask(next, 'bad')]).toEqual([new Set(['text']), 'ERR_UNDECODABLE'])
@@ -138,7 +134,6 @@ describe.each([0, 1])('a key in a ring with %i backups', (backups) => {
 
   it('fails a handler that requests its own key through another, and names the chain', async () => {
     const { net, members } = await start(3, () => ({
-      backups,
       handle: async (key): Promise<unknown> => members[0].ring.request(key === 'a' ? 'b' : 'a'),
     }))
     const startedAt = net.now
@@ -153,7 +148,7 @@ describe.each([0, 1])('a key in a ring with %i backups', (backups) => {
     'fails a handler that awaits %s() for its own key',
     async (method) => {
       const work = async (key: string): Promise<unknown> => Promise.resolve().then(() => members[0].ring[method](key))
-      const { members, ask } = await start(1, () => ({ backups, handle: (key) => work(key) }))
+      const { members, ask } = await start(1, () => ({ handle: (key) => work(key) }))
       expect(await ask(members[0], 'k')).toBe('ERR_DEADLOCK')
     },
   )
@@ -161,7 +156,6 @@ describe.each([0, 1])('a key in a ring with %i backups', (backups) => {
   it('queues a request for its own key that a handler does not await', async () => {
     let later: Promise<unknown> | undefined
     const { net, members, ask } = await start(3, (state: Map<string, number>) => ({
-      backups,
       async handle(key) {
         later ??= members[0].ring.request(key)
         await net.sleep(20)
@@ -172,16 +166,18 @@ describe.each([0, 1])('a key in a ring with %i backups', (backups) => {
   })
 
   it('names a key whose handler never ends, once others wait for it', async () => {
-    const { members, ask } = await start(1, () => ({ backups, handle: () => new Promise(() => {}) }))
+    const { net, members, ask } = await start(1, () => ({ handle: () => new Promise(() => {}) }))
     const warnings: string[] = []
     members[0].node.on('warning', ({ message }) => warnings.push(message))
     expect([await ask(members[0], 'k'), await ask(members[0], 'k')]).toEqual(['ERR_TIMEOUT', 'ERR_TIMEOUT'])
     expect(warnings).toContainEqual(expect.stringContaining('key "k"'))
+    members[0].ring.request('k').catch(() => {})
+    await net.advance(100)
+    expect(members[0].node.findings()).toMatchObject([{ code: 'ERR_BUSY', message: expect.stringContaining('"k"') }])
   })
 
   it('stays deleted, although a handler that was cut off writes late on the old owner', async () => {
     const slow: Options = (state: Map<string, unknown>) => ({
-      backups,
       handle: async (key, value) =>
         value === undefined ? state.get(key) : void (await net.sleep(15_000), state.set(key, value)),
     })
@@ -197,7 +193,6 @@ describe.each([0, 1])('a key in a ring with %i backups', (backups) => {
 
   it('keeps its state if it has moved away and back before a handler that was cut off writes', async () => {
     const slow: Options = (state: Map<string, unknown>) => ({
-      backups,
       async handle(key, value) {
         if (value === 'late') await net.sleep(25_000)
         return value === undefined ? state.get(key) : void state.set(key, value)
@@ -225,30 +220,30 @@ describe.each([0, 1])('a key in a ring with %i backups', (backups) => {
     'away delete write join',
     'away delete write back',
   ])('ignores the write of a cut-off hold that is still running: %s', async (plan) => {
-    const { net, members, add, ask } = await start(2, register)
+    const { net, members, add, ask } = await start(2, REGISTER)
     const [a, b] = members
     const key = KEYS.find((one) => a.ring.owns(one)) as string
     const steps: Record<string, () => unknown> = {
       away: () => a.ring.setWeight(0),
       back: () => a.ring.setWeight(1),
-      read: () => ask(b, key),
+      read: () => void b.ring.request(key),
       update: () => ask(b, key, 'new'),
       delete: () => net.settle(b.ring.deleteState(key)),
       write: () => a.state.set(key, 'late'),
       join: () => add(),
     }
     await ask(b, key, 'old')
-    await net.settle(a.ring.acquire(key))
+    const hold = await net.settle(a.ring.acquire(key))
     for (const step of plan.split(' ')) {
       await steps[step]?.()
       await net.advance(8000)
     }
+    await net.settle(Promise.resolve(hold?.release()))
     expect(await ask(b, key)).toBe(plan.includes('update') ? 'new' : undefined)
   })
 
   it('ignores the late write of a handler that has outlasted its lease', async () => {
     const slow: Options = (state: Map<string, unknown>) => ({
-      backups,
       requireQuorum: true,
       async handle(key, value) {
         if (value === 'late') await net.sleep(8000)
@@ -271,7 +266,6 @@ describe.each([0, 1])('a key in a ring with %i backups', (backups) => {
     'runs no other work on a key until a handler from before a pause has ended: %o',
     async ({ requireQuorum, pauseMs, lateMs }) => {
       const slow: Options = (state: Map<string, unknown>) => ({
-        backups,
         requireQuorum,
         async handle(key, value) {
           if (value === 'late') await net.sleep(lateMs)
@@ -298,7 +292,7 @@ describe.each([0, 1])('a key in a ring with %i backups', (backups) => {
     const node = await net.createNode({ join: '10.0.0.9' })
     const request = node
       .on('warning', () => {})
-      .ring('r', { state: new Map(), backups, handle: () => 1 })
+      .ring('r', { state: new Map(), handle: () => 1 })
       .request('k')
     await expect(net.settle(request)).rejects.toMatchObject({
       code: 'ERR_EMPTY_RING',
@@ -307,7 +301,7 @@ describe.each([0, 1])('a key in a ring with %i backups', (backups) => {
   })
 
   it('does not run a request that has waited in a socket while its owner was paused', async () => {
-    const { net, members, ask } = await start(3, register)
+    const { net, members, ask } = await start(3, REGISTER)
     const [a, b] = members
     const key = KEYS.find((one) => a.ring.owns(one)) as string
     const call = vi.spyOn((b.ring as OpenRing).context, 'call')
@@ -322,7 +316,7 @@ describe.each([0, 1])('a key in a ring with %i backups', (backups) => {
   })
 
   it('lets timers run during a loop of holds', async () => {
-    const { net, members } = await start(1, register)
+    const { net, members } = await start(1, REGISTER)
     const startedAt = net.now
     const loop = async (): Promise<number> => {
       for (let i = 0; i < 1000; i++) await (await members[0].ring.acquire('k'))?.release()
@@ -332,7 +326,7 @@ describe.each([0, 1])('a key in a ring with %i backups', (backups) => {
   })
 
   it('survives an outage in which no member has a majority', async () => {
-    const { net, members, askAll } = await start(3, (state) => ({ ...register(state), requireQuorum: true }), 3)
+    const { net, members, askAll } = await start(3, (state) => ({ ...REGISTER(state), requireQuorum: true }), 3)
     const [a, b, c] = members
     await askAll(a, 1)
     net.partition([a.node], [b.node, c.node])
@@ -344,7 +338,7 @@ describe.each([0, 1])('a key in a ring with %i backups', (backups) => {
   })
 
   it('bounds the requests that wait for a hold', async () => {
-    const { net, members } = await start(1, (state) => ({ ...register(state), maxWaiting: 2 }))
+    const { net, members } = await start(1, (state) => ({ ...REGISTER(state), maxWaiting: 2 }))
     const [{ ring: local }] = members
     const hold = await net.settle(local.acquire('k'))
     const outcomes = [1, 2, 3].map((value) => local.request('k', value).catch(({ code }: { code: string }) => code))
@@ -354,36 +348,11 @@ describe.each([0, 1])('a key in a ring with %i backups', (backups) => {
   })
 })
 
-describe('a ring with backups', () => {
-  const register: Options = (state) => ({ ...REGISTER(state), backups: 1 })
-
-  // regression: failed-start-destroys-ring-state
-  it('loses nothing to a release that crashes as soon as it is ready', async () => {
-    const { net, members, add, askAll } = await start(1, register)
-    await askAll(members[0], 1)
-    const broken = await add()
-    await net.settle(broken.ring.ready())
-    net.crash(broken.node)
-    await net.advance(10_000)
-    expect([...members[0].state.keys()].sort()).toEqual(KEYS.toSorted())
-  })
-
-  it('lets requests wait for a frozen backup while their keys move', async () => {
-    const { net, members, add, askAll } = await start(2, register)
-    await askAll(members[0], 1)
-    await add()
-    await net.advance(1)
-    net.cutPower(members[0].node)
-    await net.advance(1)
-    await net.settle(Promise.all(KEYS.map((key) => members[1].ring.request(key, 2, { idempotent: true }))))
-    expect(await askAll(members[1])).toEqual(new Set([2]))
-  })
-
-  it('loses no acknowledged write to a handler that ends after its owner has paused', async () => {
+describe('work that is cut off', () => {
+  it('overwrites no acknowledged write when it ends after its owner has paused', async () => {
     const { net, members, ask } = await start(3, (state: Map<string, unknown>) => ({
-      backups: 1,
       async handle(key, value) {
-        if (value === 'slow') await net.sleep(12_100)
+        if (value === 'slow') await net.sleep(14_000)
         return value === undefined ? state.get(key) : void state.set(key, value)
       },
     }))
@@ -401,79 +370,115 @@ describe('a ring with backups', () => {
     expect(await ask(b, key)).toBe('acknowledged')
   })
 
-  it('aborts a hold that has outlasted a pause, because its changes can no longer be saved', async () => {
-    const { net, members } = await start(3, (state) => ({ ...REGISTER(state), backups: 1 }))
-    const [a] = members
-    const hold = await net.settle(a.ring.acquire(KEYS.find((one) => a.ring.owns(one)) as string))
-    net.block(a.node, 12_000)
-    await net.advance(15_000)
-    expect(hold?.signal.reason).toMatchObject({ code: 'ERR_MEMBER_LOST' })
-  })
+  it.each(['changed', 'deleted'])(
+    'includes a hold that has outlasted a pause, in which its key was %s',
+    async (how) => {
+      const { net, members, ask } = await start(3, REGISTER)
+      const [a, b] = members
+      const key = KEYS.find((one) => a.ring.owns(one)) as string
+      await ask(b, key, 'old')
+      const hold = await net.settle(a.ring.acquire(key))
+      net.block(a.node, 12_000)
+      await net.advance(9000)
+      await (how === 'changed' ? ask(b, key, 'new') : net.settle(b.ring.deleteState(key)))
+      await net.advance(10_000)
+      expect(hold?.signal.reason).toMatchObject({ code: 'ERR_MEMBER_LOST' })
+      a.state.set(key, 'late')
+      await net.settle(Promise.resolve(hold?.release()))
+      expect(await ask(b, key)).toBe(how === 'changed' ? 'new' : undefined)
+    },
+  )
 
-  it('undoes a late write that comes while a newer one waits for its backup', async () => {
-    let resume = (): void => {}
-    const slow: Options = (state: Map<string, unknown>) => ({
-      backups: 1,
-      requireQuorum: true,
-      async handle(key, value) {
-        if (value === 'late') await new Promise<void>((resolve) => (resume = resolve))
-        else net.setTimeout(resume, 0)
-        return value === undefined ? state.get(key) : void state.set(key, value)
+  const KINDS: Record<string, (state: Map<string, unknown>, delay: () => Promise<void>) => object> = {
+    'a Map': () => ({}),
+    'concurrent handlers': () => ({ concurrent: true }),
+    merge: () => ({ merge: (local: string, received: string) => `${local}+${received}` }),
+    'asynchronous hooks': (state, delay) => ({
+      state: {
+        keys: () => state.keys(),
+        get: (key: string) => delay().then(() => state.get(key)),
+        set: (key: string, value: unknown) => delay().then(() => state.set(key, value)),
+        delete: (key: string) => delay().then(() => state.delete(key)),
       },
-    })
-    const { net, members, ask } = await start(3, slow, 3)
+    }),
+  }
+
+  /** Cuts off a handler that appends to a key on `a`, changes the key on `b`, and gives the key back to `a`. */
+  async function moveAwayAndBack(kind = 'a Map') {
+    let resume = (): void => {}
+    const cluster = await start(2, (state: Map<string, string>) => ({
+      ...KINDS[kind]?.(state, () => net.sleep(3)),
+      async handle(key, suffix: string | undefined) {
+        const before = state.get(key) ?? ''
+        if (suffix === 'late') await new Promise<void>((resolve) => (resume = resolve))
+        if (suffix !== undefined) state.set(key, before + suffix)
+        await net.sleep(100)
+        return state.get(key)
+      },
+    }))
+    const { members, ask } = cluster
+    const net: VirtualNetwork = cluster.net
     const [a, b] = members
     const key = KEYS.find((one) => a.ring.owns(one)) as string
+    await ask(b, key, '1')
     net.setTimeout(() => a.ring.setWeight(0), 100)
-    expect(await ask(b, key, 'late')).toBe('ERR_TIMEOUT')
+    expect([await ask(b, key, 'late'), await ask(b, key, '2')]).toEqual(['ERR_TIMEOUT', '12'])
     a.ring.setWeight(1)
-    await net.advance(3000)
-    expect([await ask(b, key, 'acknowledged'), await ask(b, key)]).toEqual([undefined, 'acknowledged'])
+    await net.advance(2000)
+    return { ...cluster, a, b, key, resume }
+  }
+
+  it.each(Object.keys(KINDS))('keeps other work from its key until it has ended, in a ring with %s', async (kind) => {
+    const { net, a, b, key, ask, resume } = await moveAwayAndBack(kind)
+    const appended = b.ring.request(key, '3')
+    await net.advance(50)
+    expect([a.ring.owner(key).self, a.ring.owns(key)]).toEqual([true, false])
+    resume()
+    expect([await net.settle(appended), await ask(b, key), a.ring.owns(key)]).toEqual(['123', '123', true])
   })
 
-  it('rejects the release of a hold that has lost its key', async () => {
-    const { net, members } = await start(2, register)
-    const owner = members.find((one) => one.ring.owns('k')) as (typeof members)[0]
-    const hold = await net.settle(owner.ring.acquire('k'))
-    owner.ring.setWeight(0)
-    await net.advance(6000)
-    await expect(net.settle(Promise.resolve(hold?.release()))).rejects.toMatchObject({ code: 'ERR_TIMEOUT' })
+  it.each(Object.keys(KINDS))('keeps no member from leaving, and its key from moving on, with %s', async (kind) => {
+    const { net, a, b, key, add, ask, resume } = await moveAwayAndBack(kind)
+    expect(await net.settle(b.node.leave())).toEqual({ unconfirmed: [] })
+    const c = await add()
+    await net.settle(c.ring.ready())
+    expect([await net.settle(a.ring.drain()), await ask(c, key)]).toEqual([{ unconfirmed: [] }, '12'])
+    resume()
+    await net.advance(1000)
+    expect(a.state.size).toBe(0)
   })
 
-  it.each([0, 1])('gives no keys to a member with %i backups among members of the other kind', async (backups) => {
-    const { net, members, add, askAll } = await start(2, (state) => ({ ...REGISTER(state), backups: 1 - backups }))
-    const caller = await add(() => ({ weight: 0 }))
-    await askAll(caller, 1)
-    const other = await add((state) => ({ ...REGISTER(state), backups }))
-    await expect(net.settle(other.ring.ready({ timeoutMs: 5000 }))).rejects.toThrow('give the ring a new name')
-    await net.settle(Promise.all([caller.ring.ready(), members[1].node.leave()]))
-    expect([other.state.size, await askAll(caller)]).toEqual([0, new Set([1])])
-    expect(other.node.findings().map(({ code }) => code)).toContain('ERR_BAD_OPTION')
+  it('is a finding while it hangs, and blocks no other key', async () => {
+    const { net, a, b, key, ask, resume } = await moveAwayAndBack()
+    expect(a.node.findings()).toEqual([])
+    expect(await ask(b, key)).toBe('ERR_TIMEOUT')
+    expect(await ask(b, KEYS.find((one) => a.ring.owns(one)) as string, 'other')).toBe('other')
+    expect(a.node.findings()).toMatchObject([{ code: 'ERR_BUSY', message: expect.stringContaining(`"${key}"`) }])
+    resume()
+    expect([await ask(b, key), a.node.findings()]).toEqual(['12', []])
+    await net.settle(a.node.close())
   })
 
-  it('saves what a hold has changed, before its release resolves', async () => {
-    const { net, members, ask } = await start(3, register)
-    const owner = members.find((one) => one.ring.owns('k')) as (typeof members)[0]
-    const hold = await net.settle(owner.ring.acquire('k'))
-    owner.state.set('k', 'held')
-    await net.settle(Promise.resolve(hold?.release()))
-    net.crash(owner.node)
-    await net.advance(10_000)
-    expect(await ask(members.find((one) => one !== owner) as typeof owner, 'k')).toBe('held')
+  it('has its writes discarded although the hook that puts the state back fails at first', async () => {
+    const { a, b, key, ask, resume } = await moveAwayAndBack('asynchronous hooks')
+    const set = a.state.set.bind(a.state)
+    vi.spyOn(a.state, 'set')
+      .mockImplementationOnce(set)
+      .mockImplementationOnce(() => {
+        throw new Error('out of memory')
+      })
+    resume()
+    expect(await ask(b, key)).toBe('12')
   })
+})
 
-  it.each([
-    [2, 1],
-    [1, 2],
-  ])('keeps its state through a deploy from %i to %i backups', async (from, to) => {
-    const { net, members, add, askAll } = await start(3, (state) => ({ ...REGISTER(state), backups: from }))
-    let newest = members[0]
-    for (const [i, { node }] of members.entries()) {
-      await askAll(newest, i)
-      newest = await add((state) => ({ ...REGISTER(state), backups: to }))
-      await net.settle(newest.ring.ready())
-      expect(await net.settle(node.leave())).toEqual({ unconfirmed: [] })
-      expect(await askAll(newest)).toEqual(new Set([i]))
-    }
+describe('the options of a ring', () => {
+  it('have no backups, and say where those are', async () => {
+    const node = await virtualNetwork({ plugins: [ring()] }).createNode()
+    expect(() => node.ring('r', { state: new Map(), backups: 1 } as object)).toThrow(
+      expect.objectContaining({ code: 'ERR_BAD_OPTION', message: expect.stringContaining('node.shardedMap()') }),
+    )
+    expect(() => node.ring('map:sessions')).toThrow('belong to sharded maps')
+    expect(node.stats().rings).toEqual([])
   })
 })

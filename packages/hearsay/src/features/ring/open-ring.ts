@@ -5,90 +5,56 @@ import {
   checkString,
   checkValue,
   errorMessage,
-  escapeForTerminal,
   HearsayError,
   integers,
   WAIT_RULES,
 } from 'hearsay-common'
-import { type ReadyCheck, Waiters, type WaitOptions } from 'hearsay-common/io'
-import type { PeerId } from '../../core/env.ts'
+import type { WaitOptions } from 'hearsay-common/io'
+import { type Candidate, MAX_CLAIMS, Placement, SHARD_COUNT, shardOf } from '../../core/placement.ts'
 import type { Member } from '../../node/api.ts'
 import type { BaseNode } from '../../node/base-node.ts'
-import { currentChain, withChain } from './call-chain.ts'
-import { DEFAULT_LEAVE_TIMEOUT_MS, type LeaveOptions, lifecycleOf, type UnconfirmedState } from '../../node/leave.ts'
-import { Handle } from '../../plugin-api/handle.ts'
-import type { Context } from '../../plugin-api/context.ts'
+import { lifecycleOf, type UnconfirmedState } from '../../node/leave.ts'
+import { type Context, log } from '../../plugin-api/context.ts'
+import type { Finding } from '../../transport/ports.ts'
 import type { RequestOptions } from '../rpc/index.ts'
 import type { KeyHold, Ring, RingEvents, RingMember, RingRequestOptions, RingStats } from './api.ts'
-import { BackedStates } from './backed-states.ts'
-import { Backups } from './backups.ts'
 import { Balancer } from './balancer.ts'
-import { DEFAULT_TIMEOUT_MS, emptyRing, NO_MAJORITY, RingClient } from './client.ts'
+import { BaseRing, listNames } from './base-ring.ts'
+import { currentChain, withChain } from './call-chain.ts'
+import { DEFAULT_TIMEOUT_MS, emptyRing, RingClient } from './client.ts'
 import type { RingContext } from './context.ts'
+import { HookRunner } from './handoff.ts'
 import { HandoffReceiver } from './handoff-receiver.ts'
 import { HandoffSender } from './handoff-sender.ts'
 import { type Hold, Holds } from './holds.ts'
 import { KeyStates } from './key-states.ts'
 import { RING_RULES } from './options.ts'
-import { type Candidate, Placement, SHARD_COUNT, shardOf } from './protocol/placement.ts'
-import { MAX_CLAIMS } from './protocol/protocol.ts'
 import { leaseLost, RingServer, type Run } from './server.ts'
 import { StandIns } from './stand-ins.ts'
 import { checkKey, METHODS, writerFor } from './wire.ts'
 
-/** How long a leaving member waits for its peers to learn that it no longer serves requests. */
-const ANNOUNCE_MS = 1000
-const SCAN_RETRY_MS = 500
+/** The delay before a `state` hook that has failed is called again. */
+const RETRY_MS = 500
 /** A hold needs no I/O, so a loop of them would keep timers and sockets from ever running. */
 const HOLDS_PER_TURN = 256
-/** The most keys that a report lists for the copies that a leaving member could not hand over. */
-const MAX_REPORTED_KEYS = 10_000
 
-/** The interface that an open ring needs from its plugin. */
-export interface RingOwner {
-  /**
-   * Returns whether this node is allowed to own keys. That depends on its tags, its quorum and its peers' protocol
-   * versions.
-   */
-  isEligible(): boolean
-  /** Returns whether this node has its vote. Always true without `requireQuorum`. */
-  hasVote(): boolean
-  sendLoad(member: string, load: number): void
-  nameOf(peer: PeerId): string
-  /** Called when {@link OpenRing.needsLease} may have changed. */
-  updateLease(): void
-  /** Keeps the node from closing until a save has ended. */
-  track(saving: Promise<unknown>): void
-  onClose(): void
-}
-
-/** A ring on one node. Methods that are not part of {@link Ring} are for the plugin's use only. */
-export class OpenRing extends Handle<RingEvents> implements Ring {
-  readonly context: RingContext
+/**
+ * A ring that runs the application's code on each key's owner, and hands the key's state over when it moves. Methods that are
+ * not part of {@link Ring} are for the plugin's use only.
+ */
+export class OpenRing extends BaseRing<RingEvents, RingContext> implements Ring {
   readonly server: RingServer
   readonly receiver: HandoffReceiver
   readonly client: RingClient
   readonly balancer: Balancer | undefined
-  readonly backups: Backups | undefined
   readonly standIns: StandIns | undefined
-  /** The error message of the last call to the `keys` hook. Undefined if that call did not throw. */
-  scanFailure: string | undefined
   /**
    * Overrides how a failed handover is reported. A feature built on a ring, such as a singleton, sets this so that the
    * report names the feature instead of the ring.
    */
   reportAs: UnconfirmedState | undefined
-  /** Called when the ring has stopped, before its `close` event. */
-  onStopped: (() => unknown) | undefined
-  readonly #owner: RingOwner
-  readonly #holds = new Holds((key) => {
-    this.#sender.enqueue(key)
-    if ((this.backups?.replication.change.held.length ?? 0) > 0) this.backups?.onProgress()
-  })
   readonly #sender: HandoffSender
   readonly #states: KeyStates | undefined
-  readonly #waiters: Waiters
-  #weight: number
   /** The shard placement as of the last completed handoff scan. */
   #scanned = new Placement<Candidate>([])
   /**
@@ -98,70 +64,49 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
   #scan: { readonly placement: Placement; readonly steps: Iterator<void> } | undefined
   /** The values of the handoff counters when they were last logged. */
   readonly #logged = { keysSent: 0, keysReceived: 0 }
-  #saving: Promise<UnconfirmedState[]> | undefined
+  /** The error message of the last call to the `keys` hook. Undefined if that call did not throw. */
+  #scanFailure: string | undefined
   #acquired = 0
-  #generation = 0
   #isReadyDue = true
   #isProgressDue = false
-  #isRefused = false
-  #isOnProbation = true
-  /** Whether this node has ever had a quorum. */
-  #hadQuorum = false
-  /**
-   * The ring passes through these phases in order, and may skip some. It hands its keys over while `draining` and while
-   * `closing`, but only `closing` ends in a stop.
-   */
-  #phase: 'open' | 'draining' | 'closing' | 'stopped' = 'open'
   /** The keys whose work was evicted after the ring began to close, or the node to stop. */
   readonly #cutOff = new Set<string>()
 
-  constructor(plugin: Context, context: RingContext, owner: RingOwner, signal: AbortSignal | undefined) {
-    super(plugin, 'ring', context.settings.name, signal)
-    const { weight, balance, state, backups: count, merge, service } = context.settings
-    const holds = this.#holds
-    this.context = context
-    this.#owner = owner
-    this.#weight = weight
-    this.#waiters = new Waiters(context.host)
-    const lifecycle = lifecycleOf(context.node)
-    const backups =
-      count === undefined
-        ? undefined
-        : new Backups(context, {
-            heldKeys: () => holds.keys(),
-            onProgress: () => this.onProgress(),
-            reconcile: (isCurrent) => backed?.reconcile(isCurrent),
-            merge: (key, ours, theirs) => (merge ? backed?.merge(key, ours, theirs) : service?.merge(ours, theirs)),
-          })
-    const backed: BackedStates | undefined =
-      state && backups && new BackedStates(context, state, backups, (key) => this.#touch(key))
-    const states = backed ?? (state && new KeyStates(context, state))
-    const standIns = states && !backed ? new StandIns(context, states, () => this.#onDoubtResolved()) : undefined
-    const sender = new HandoffSender(context, holds, {
+  constructor(plugin: Context, base: Omit<RingContext, 'hooks' | 'holds'>, signal: AbortSignal | undefined) {
+    const { host, node, settings, sendLoad } = base
+    const { balance, state, handoffTimeoutMs } = settings
+    const hooks = new HookRunner(host, handoffTimeoutMs, () => this.#onHandoffProgress())
+    const holds = new Holds({
+      now: () => host.now(),
+      onFree: (key) => this.#sender.enqueue(key),
+      onCutOffEnded: (key) => this.#resume(key),
+    })
+    const context = { ...base, hooks, holds }
+    super(plugin, context, signal)
+    const lifecycle = lifecycleOf(node)
+    const states = state && new KeyStates(context, state)
+    const standIns = states && new StandIns(context, states, () => this.#onDoubtResolved())
+    const sender = new HandoffSender(context, {
       states,
-      onProgress: () => this.onHandoffProgress(),
+      onProgress: () => this.#onHandoffProgress(),
       isInDoubt: (shard) => standIns?.doubts(shard) === true,
       delayMs: () => (this.reportAs === undefined ? lifecycle.handlerTimeMs?.() : undefined), // a singleton has its own limit
-      onEvicted: (key) => {
-        states?.onCutOff(key)
-        if (this.#phase === 'closing' || lifecycle.isStopping) this.#cutOff.add(key)
-      },
+      onEvicted: (key) => (this.phase === 'closing' || lifecycle.isStopping) && this.#cutOff.add(key),
     })
     const onServe = (shard: number): void => {
       this.balancer?.count(shard)
       standIns?.onServed(shard)
     }
-    this.backups = backups
     this.standIns = standIns
     this.#states = states
     this.#sender = sender
-    this.client = new RingClient(context, this.#waiters, () => this.isCutOff)
-    this.receiver = new HandoffReceiver(context, holds, sender, states, (key) => standIns?.onReceived(key))
-    this.server = new RingServer(context, { holds, sender, states, standIns, backups, onServe })
+    this.client = new RingClient(context, this.waiters, () => this.isCutOff)
+    this.receiver = new HandoffReceiver(context, sender, states, (key) => standIns?.onReceived(key))
+    this.server = new RingServer(context, { sender, states, standIns, onServe })
     this.balancer =
       balance &&
       new Balancer(context, balance, {
-        sendLoad: (member, load) => owner.sendLoad(member, load),
+        sendLoad,
         offer: (member, shards) => this.#askToClaim(member, shards, true, { timeoutMs: balance.intervalMs }),
       })
   }
@@ -171,28 +116,8 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
     return this.context.node
   }
 
-  /** Read by `createProbes()`. */
-  get requiresQuorum(): boolean {
-    return this.context.settings.requireQuorum
-  }
-
-  /** Whether this node has lost its quorum, or its lease. Requests then wait instead of being sent. */
-  get isCutOff(): boolean {
-    return this.#hadQuorum && this.#lacksMajority()
-  }
-
-  /** Whether work on a key is running. */
-  get isBusy(): boolean {
-    return this.#holds.size > 0
-  }
-
-  /**
-   * Whether this node needs a quorum lease. Only a ring with `requireQuorum` needs one, and only while the node may own
-   * keys or has work running.
-   */
-  get needsLease(): boolean {
-    const { settings, ownership } = this.context
-    return settings.requireQuorum && (ownership.self.weight > 0 || this.isBusy)
+  override get isBusy(): boolean {
+    return this.context.holds.size > 0
   }
 
   owner(key: string): Member {
@@ -210,9 +135,8 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
 
   owns(key: string): boolean {
     this.context.host.reportLag()
-    if (!this.server.serves(checkString('a key', key)) || this.#isStopped) return false
+    if (!this.server.serves(checkString('a key', key)) || this.isStopped) return false
     this.standIns?.onServed(shardOf(key))
-    this.#states?.onDirectUse(key)
     return this.#states?.isCurrent(key) !== false
   }
 
@@ -260,7 +184,7 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
     checkKey(key)
     const check = this.server.checkHolder(key, currentChain())
     if (check !== undefined) await check
-    const isKnown = await this.#waiters.wait(() => hasOwners() || ownership.isReady, { signal, timeoutMs })
+    const isKnown = await this.waiters.wait(() => hasOwners() || ownership.isReady, { signal, timeoutMs })
     this.#assertRunning()
     const run = this.server.createRun(key)
     const hold =
@@ -282,25 +206,23 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
   }
 
   /** Prepares a held key's state, and returns the hold as the application sees it. */
-  async #begin(key: string, hold: Hold, run?: Run): Promise<KeyHold> {
+  async #begin(key: string, hold: Hold, run: Run): Promise<KeyHold> {
     const controller = new AbortController()
-    hold.onEvict = (error) => controller.abort(error)
+    hold.onCutOff = (error) => controller.abort(error)
     try {
       const commit = await this.#states?.begin(key)
       let releasing: Promise<void> | undefined
-      if (run !== undefined) this.server.startRun(run, hold)
+      this.server.startRun(run, hold)
       const release = async (): Promise<void> => {
-        if (run !== undefined) this.server.endRun(run)
+        this.server.endRun(run)
         try {
-          const isLost = hold.isReleased && this.backups !== undefined
-          const saving = this.server.finish(key, hold, commit)
-          if (saving !== undefined) await saving
-          if (isLost) throw controller.signal.reason
+          const checking = commit?.()
+          if (checking !== undefined) await checking
         } finally {
           hold.release()
         }
       }
-      if (run !== undefined && ++this.#acquired % HOLDS_PER_TURN === 0)
+      if (++this.#acquired % HOLDS_PER_TURN === 0)
         await new Promise<void>((resolve) => this.context.host.defer(resolve))
       return { release: () => (releasing ??= release()), signal: controller.signal }
     } catch (error) {
@@ -316,26 +238,23 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
     else work()
   }
 
-  /** Installs or saves a key's state. If the key is in use, that work does so. */
-  async #touch(key: string): Promise<void> {
-    if (this.server.queue.holderOf(key) !== undefined || !this.server.serves(key)) return
-    const { counters } = this.context
-    const { served } = counters
-    const admission = this.server.admit(key, {})
-    counters.served = served
-    const hold = await admission
-    if (typeof hold === 'object' && 'release' in hold) await (await this.#begin(key, hold)).release()
-  }
-
-  onLoss(members: readonly string[]): void {
-    const { counters, settings, ownership, warn } = this.context
-    // When all members stop, each reports the keys that it has.
-    if (this.#phase !== 'open' && ownership.placement.candidates.length === 0) return
-    const cause = settings.requireQuorum ? 'are gone' : 'are gone or unreachable'
-    const names = escapeForTerminal(members.slice(0, 5).join(', '))
-    counters.losses++
-    warn('ERR_KEYS_LOST', `the keys that only ${names} had are now empty, because those members ${cause}`)
-    this.dispatch('loss', { members })
+  /** Lets a key take work again, once the work that was cut off from it has ended. */
+  #resume(key: string): void {
+    const { host, holds, hooks, warn } = this.context
+    const states = this.#states
+    const retry = (): unknown => this.isStopped || host.schedule(RETRY_MS, () => this.#resume(key))
+    this.#onHandoffProgress()
+    if (states?.isDeferred(key) !== true || holds.isCutOff(key)) return
+    if (this.#sender.isSending(key) || hooks.isWriting(key)) return void retry()
+    hooks
+      .write(key, () => states.restore(key), holds.add(key, false).release)
+      .catch((error: unknown) => {
+        warn(
+          'ERR_HANDOFF_FAILED',
+          `cannot install the state of key "${key}", and will try again: ${errorMessage(error)}`,
+        )
+        retry()
+      })
   }
 
   #onDoubtResolved(): void {
@@ -354,201 +273,78 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
 
   setWeight(weight: number): void {
     this.#assertRunning()
-    this.#weight = checkValue('weight', weight, RING_RULES.weight)
+    this.weight = checkValue('weight', weight, RING_RULES.weight)
     this.updateWeight()
   }
 
   async drain(options: RequestOptions = {}): Promise<{ unconfirmed: string[] }> {
     const unconfirmed = await this.handOver(checkLimits(options, this.closeTimeoutMs))
-    if (this.scanFailure === undefined) return { unconfirmed }
-    throw new HearsayError('ERR_TIMEOUT', `ring "${this.name}": ${this.scanFailure}`)
+    if (this.#scanFailure === undefined) return { unconfirmed }
+    throw new HearsayError('ERR_TIMEOUT', `ring "${this.name}": ${this.#scanFailure}`)
   }
 
-  /** Ends a handover for good. Saves the shards if no member is left to take them, and otherwise reports the `keys`. */
-  async conclude(keys: readonly string[], limits: WaitOptions): Promise<UnconfirmedState[]> {
-    const { backups, context } = this
-    const hasNoOwner = (): boolean => context.ownership.placement.candidates.length === 0
-    if (backups === undefined || context.settings.service?.archive === undefined) return this.#unconfirmed(keys)
-    if (this.#saving === undefined && !this.#isStopped && hasNoOwner()) {
-      const isAgreed = (): boolean => backups.replication.isOwnerless || !hasNoOwner()
-      await this.#waiters.wait(isAgreed, { ...limits, timeoutMs: ANNOUNCE_MS }).catch(() => {})
-      if (!hasNoOwner() && !this.#saving) return this.conclude(await this.handOver(limits), limits)
-      if (!this.#isStopped) this.#owner.track((this.#saving ??= this.#save(backups)))
-    }
-    return this.#saving ?? this.#unconfirmed(keys)
-  }
-
-  async #save(backups: Backups): Promise<UnconfirmedState[]> {
-    const { settings } = this.context
-    try {
-      await backups.save()
-      return []
-    } catch (error) {
-      const message = `${settings.subject} could not be saved: ${errorMessage(error)}`
-      const { kind, name } = settings.service?.report ?? { kind: 'ring', name: this.name }
-      return [{ kind, name, reason: 'disk', isOnDisk: false, message }]
-    } finally {
-      this.stop()
-    }
-  }
-
-  /** Reports the keys that {@link handOver} could not transfer, and those whose work it has cut off. */
-  #unconfirmed(keys: readonly string[]): UnconfirmedState[] {
+  /** Reports the keys that a handover could not transfer, and those whose work it has cut off. */
+  override conclude(keys: readonly string[]): UnconfirmedState[] {
     const cutOff = [...this.#cutOff]
-    if (keys.length + cutOff.length === 0 && this.scanFailure === undefined) return []
+    if (keys.length + cutOff.length === 0 && this.#scanFailure === undefined) return []
     if (this.reportAs !== undefined) return [this.reportAs]
-    const { service, subject } = this.context.settings
-    const example = ([key = '']: readonly string[]): string => (service === undefined ? `, such as "${key}"` : '')
-    const reason =
-      this.context.ownership.placement.candidates.length === 0 && (keys.length > 0 || cutOff.length === 0)
-        ? 'no-peer'
-        : 'timeout'
-    const cause = reason === 'no-peer' ? 'no other member owns keys' : 'the time ran out'
-    const problems = [
-      this.scanFailure ??
-        (keys.length > 0 && `it could not hand over ${keys.length} key(s)${example(keys)}, because ${cause}`),
-      cutOff.length > 0 &&
-        `it cut off the work on ${cutOff.length} key(s)${example(cutOff)}, which did not finish in time`,
-    ]
-    const { kind, name } = service?.report ?? { kind: 'ring', name: this.name }
-    const message = `${subject}: ${problems.filter(Boolean).join('; ')}`
-    return [{ kind, name, reason, isOnDisk: false, keys: [...new Set([...keys, ...cutOff])], message }]
+    const report = this.reportKeys(keys, `, such as "${keys[0]}"`)
+    const { subject } = this.context.settings
+    const late = `it cut off the work on ${cutOff.length} key(s), such as "${cutOff[0]}", which did not finish in time`
+    const message = this.#scanFailure === undefined ? report.message : `${subject}: ${this.#scanFailure}`
+    if (cutOff.length === 0) return [{ ...report, message }]
+    if (keys.length === 0 && this.#scanFailure === undefined)
+      return [{ ...report, reason: 'timeout', keys: cutOff, message: `${subject}: ${late}` }]
+    return [{ ...report, keys: [...new Set([...keys, ...cutOff])], message: `${message}; ${late}` }]
   }
 
   /** Like `ready()`, but does not wait for this node's vote. Resolves to false on a timeout. */
   async untilServing(timeoutMs: number): Promise<boolean> {
-    return (await this.#waiters.wait(() => this.#isReady(), { timeoutMs })) === true
+    return (await this.waiters.wait(() => this.isServing, { timeoutMs })) === true
   }
 
-  protected override readyCheck(): ReadyCheck {
-    return {
-      catchUp: (signal) => this.#waiters.wait(() => this.#isReady() && this.#owner.hasVote(), { signal }),
-      describeWait: () => this.describeWait(),
-    }
+  protected override get hasKeys(): boolean {
+    return !this.#sender.isSendingOwnKey && this.standIns?.isInDoubt !== true
   }
 
-  protected override async release(options: LeaveOptions): Promise<UnconfirmedState[]> {
-    if (this.#isStopped) return []
-    const unconfirmed = this.#unconfirmed(await this.handOver(options, 'closing'))
-    this.stop()
-    return unconfirmed
+  protected override get isHandedOver(): boolean {
+    return this.#isScanned && this.#sender.outgoing.size === 0
   }
 
-  protected override closedError(): HearsayError {
-    return new HearsayError('ERR_CLOSED', `${this.context.settings.subject} is closed`)
+  protected override get isHandingOver(): boolean {
+    return !this.#isScanned || this.#sender.isBusy
   }
 
-  protected override get closeTimeoutMs(): number {
-    return Math.max(DEFAULT_LEAVE_TIMEOUT_MS, this.context.settings.handoffTimeoutMs)
+  protected override remainingKeys(): string[] {
+    while (this.#scan !== undefined && !this.isStopped) this.flush()
+    return [...this.#sender.outgoing.keys()]
   }
 
-  /** Hands this node's keys over to other members. Resolves with the keys that could not be moved within `limits`. */
-  async handOver(limits: WaitOptions, phase: 'draining' | 'closing' = 'draining'): Promise<string[]> {
-    const { ownership, counters, run } = this.context
-    const hasNoOwner = (): boolean => ownership.isReady && ownership.placement.candidates.length === 0
-    const isHandedOver = (): boolean =>
-      this.#scanned === ownership.placement && this.#sender.outgoing.size === 0 && this.#isSettled
-    const isDone = (): boolean =>
-      isHandedOver() || (this.#scanned === ownership.placement && hasNoOwner() && !this.#sender.isBusy)
-    const deadline = this.context.host.now() + (limits.timeoutMs ?? Infinity)
-    const wasLeaving = this.#phase !== 'open'
-    if (!wasLeaving || this.#phase === 'draining') this.#phase = phase
-    this.updateWeight()
-    if (ownership.isLarge && !wasLeaving) run(() => ownership.refresh())
-    this.flush()
-    try {
-      if ((await this.#waiters.wait(isDone, limits)) && !wasLeaving && (counters.served > 0 || ownership.isLarge))
-        await this.#waiters.wait(() => ownership.isReady, { signal: limits.signal, timeoutMs: ANNOUNCE_MS })
-      const timeoutMs = Math.min(ownership.expectsOwnerMs, deadline - this.context.host.now())
-      if (timeoutMs > 0 && !isHandedOver() && (await this.#waiters.wait(() => !hasNoOwner(), { ...limits, timeoutMs })))
-        return await this.handOver({ ...limits, timeoutMs: Math.max(0, deadline - this.context.host.now()) }, phase)
-    } catch {
-      // aborted or closed: the result says what remains
-    }
-    while (this.#scan !== undefined && !this.#isStopped) this.flush()
-    const keys = new Set(this.#sender.outgoing.keys())
-    const now = this.context.host.elapsed()
-    for (const { copy } of this.#isSettled ? [] : (this.backups?.table ?? []))
-      for (const [key, { isTombstone, expiresAt }] of copy.entries)
-        if (!isTombstone && expiresAt > now && keys.size < MAX_REPORTED_KEYS) keys.add(key)
-    return [...keys]
-  }
-
-  /** Resolves after the next change of the ownership, or after a delay. */
-  nextChange(options: WaitOptions): Promise<void> {
-    return this.#waiters.next(options)
-  }
-
-  /** Ends the ring without a handoff. */
-  stop(): void {
-    if (this.#isStopped) return
-    this.#phase = 'stopped'
+  protected override onStop(): void {
     const error = this.closedError()
-    this.#waiters.close(error)
     this.server.waiters.close(error)
     this.server.queue.rejectAll(error)
     this.#sender.close()
-    this.backups?.close()
     this.standIns?.close()
-    this.#holds.abortAll(error)
+    this.context.holds.cutOffAll(error)
     this.balancer?.close()
-    this.#owner.onClose()
-    this.onStopped?.()
-    void this.close()
   }
 
-  updateWeight(): void {
-    const { ownership, run, hasQuorum } = this.context
-    this.#hadQuorum ||= hasQuorum()
-    this.#isOnProbation &&= this.#mustWaitForVote()
-    if (!this.#isStopped)
-      run(() =>
-        ownership.setWeight(
-          this.#owner.isEligible() && this.#phase === 'open' && !this.#isOnProbation ? this.#weight : 0,
-        ),
-      )
-    this.#waiters.notify() // the quorum may have changed
-  }
-
-  /**
-   * A new member takes copies only once it has lasted long enough to get its vote, unless it is the only owner. The others wait
-   * for the lease of a holder that has crashed, so a crash loop would otherwise stop all writes.
-   */
-  #mustWaitForVote(): boolean {
-    const { isConfirmed, placement } = this.context.ownership
-    return this.backups !== undefined && !this.#owner.hasVote() && (!isConfirmed || placement.candidates.length > 0)
-  }
-
-  /** Handles a change of the node's lease. */
-  onLease(): void {
-    const { settings, ownership, run } = this.context
-    if (!settings.requireQuorum || !run(() => ownership.onLease())) return
+  override onLease(): boolean {
+    if (!super.onLease()) return false
     this.#sender.loans.endAll()
-    this.#holds.abortAll(leaseLost(this.name))
+    this.context.holds.cutOffAll(leaseLost(this.name))
+    return true
   }
 
-  /** Describes the members that move their state in the other way, unless this node only sends requests. */
-  describeMismatch(): string | undefined {
-    const names = escapeForTerminal(this.context.ownership.mismatched.slice(0, 5).join(', '))
-    if (names === '' || (this.#weight === 0 && this.backups === undefined)) return undefined
-    const difference = this.backups === undefined ? `on ${names}, but not here` : `here, but not on ${names}`
-    return `it has backups ${difference}; to turn backups on or off, give the ring a new name`
-  }
-
-  /** Describes why this node cannot serve all of its keys yet. */
-  describeWait(): string {
-    const { ownership, describeIncompatible } = this.context
-    const waits = ownership.awaited.slice(0, 3).map(({ peer, shards }) => {
-      const problem = shards === 0 ? 'has not confirmed a change' : `has not handed over ${shards} shard(s)`
-      return `${this.#owner.nameOf(peer)} ${problem}`
-    })
-    if (this.#lacksMajority()) waits.push(NO_MAJORITY)
-    else if (!this.#owner.hasVote()) waits.push('this node has no vote yet')
-    else if (ownership.isReady && !this.#isSettled) waits.push('the members are still copying keys')
-    return (
-      describeIncompatible() ??
-      (waits.join(', ') || 'the node has not joined its cluster, or has not heard from every member that may hold keys')
-    )
+  override findings(): Finding[] {
+    const { subject, handoffTimeoutMs } = this.context.settings
+    const stuck = this.server.findStuck().map((key) => `"${key}"`)
+    if (stuck.length === 0) return super.findings()
+    const message = `${subject}: a handler or hold has blocked ${listNames(stuck)} on this node for over ${handoffTimeoutMs} ms`
+    const advice =
+      'give its waits a timeout, end it when its signal aborts, and release every hold; a restart frees the key'
+    return [...super.findings(), { code: 'ERR_BUSY', message, advice }]
   }
 
   /** Handles a call of `METHODS.claim`. Returns whether this node accepts the shards. */
@@ -566,31 +362,18 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
     if (!run(() => ownership.claim(shards))) return false
     // A member that has not seen this claim could not outrank it in a later move.
     const isSettled = (): boolean => ownership.isConfirmed || ownership.self.weight === 0
-    if ((await this.#waiters.wait(isSettled, options)) === true) return true
+    if ((await this.waiters.wait(isSettled, options)) === true) return true
     throw new HearsayError('ERR_TIMEOUT', `ring "${this.name}": not every member has confirmed the move in time`)
   }
 
-  /** Resumes any work that was waiting for an ownership change. */
-  onProgress(): void {
-    const { ownership, run } = this.context
-    const { generation = 0 } = this.backups ?? {}
-    const mayBeReplaced = generation !== this.#generation && !this.requiresQuorum // or else the lease has ended
-    this.#generation = generation
-    if (mayBeReplaced)
-      this.#holds.abortAll(
-        new HearsayError('ERR_MEMBER_LOST', `the owner in ring "${this.name}" was away during this work`),
-      )
-    const wasRefused = this.#isRefused
-    this.#isRefused = ownership.isRefused
-    if (this.#isRefused !== wasRefused || (this.#isOnProbation && !this.#mustWaitForVote())) this.updateWeight()
-    if ((this.backups?.replication.change.held.length ?? 0) > 0) run(() => this.backups?.replication.onProgress())
+  override onProgress(): void {
+    const { ownership } = this.context
     this.standIns?.onProgress()
-    this.#owner.updateLease()
     this.server.waiters.notify()
-    this.#waiters.notify()
+    super.onProgress()
     if (this.#sender.outgoing.size === 0) this.#logHandoff('keysSent', 'keys handed over')
     if (ownership.isReady) this.#logHandoff('keysReceived', 'keys taken over')
-    if (!this.#isReadyDue || !this.#isReady() || this.#scanned !== ownership.placement || this.#isStopped) return
+    if (!this.#isReadyDue || !this.isServing || !this.#isScanned || this.isStopped) return
     this.#isReadyDue = false
     this.dispatch('ready')
   }
@@ -598,25 +381,25 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
   #logHandoff(counter: 'keysSent' | 'keysReceived', message: string): void {
     const keys = this.context.counters[counter] - this.#logged[counter]
     this.#logged[counter] += keys
-    if (keys > 0) this.context.log({ keys }, message)
+    if (keys > 0) log(this.plugin, { ring: this.name, keys }, message)
   }
 
   /** Starts handing over the keys that have a new owner. Then tells the peers which shards this node still holds. */
-  flush(): void {
+  override flush(): void {
     const { ownership, run, warn } = this.context
     const { placement } = ownership
     const previous = this.#scanned
-    if (this.#isStopped) return
+    if (this.isStopped) return
     try {
       if (placement !== previous && this.#scan?.placement !== placement)
         this.#scan = { placement, steps: this.#sender.scan() }
       if (this.#scan?.steps.next().done === false) return run(() => ownership.scheduleFlush(0))
-      this.#scan = this.scanFailure = undefined
+      this.#scan = this.#scanFailure = undefined
     } catch (error) {
       this.#scan = undefined
-      this.scanFailure = `its state could not be handed over, because keys() failed: ${errorMessage(error)}`
+      this.#scanFailure = `its state could not be handed over, because keys() failed: ${errorMessage(error)}`
       warn('ERR_HANDOFF_FAILED', `cannot list the keys to hand over, and will try again: ${errorMessage(error)}`)
-      return run(() => ownership.scheduleFlush(SCAN_RETRY_MS))
+      return run(() => ownership.scheduleFlush(RETRY_MS))
     }
     this.#scanned = placement
     run(() => ownership.flush(this.#sender.shards))
@@ -631,52 +414,28 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
     this.onProgress()
   }
 
-  stats(): RingStats {
-    const { ownership, counters } = this.context
-    const { name, server, backups } = this
-    const owners = ownership.placement.candidates.length
-    const keysToSend = this.#sender.outgoing.size
-    const waiting = server.waiters.size + server.queue.waiting
-    const copies = backups?.stats() ?? { backups: 0, keys: 0, backupKeys: 0, keysWithoutBackup: 0, bytes: 0 }
-    return { name, owners, weight: ownership.self.weight, waiting, keysToSend, ...counters, ...copies }
+  override stats(): RingStats {
+    const waiting = this.server.waiters.size + this.server.queue.waiting
+    return { ...super.stats(), waiting, keysToSend: this.#sender.outgoing.size }
   }
 
-  checkInvariants(): void {
-    const { ownership } = this.context
-    ownership.checkInvariants()
-    this.#sender.checkInvariants(this.#scanned === ownership.placement)
-    this.backups?.replication.checkInvariants()
+  override checkInvariants(): void {
+    super.checkInvariants()
+    this.#sender.checkInvariants(this.#isScanned)
   }
 
-  get #isStopped(): boolean {
-    return this.#phase === 'stopped'
-  }
-
-  /** Whether all shards have their backups. A ring without owners has none, so its copies are not settled. */
-  get #isSettled(): boolean {
-    return this.backups?.isSettled !== false
-  }
-
-  #isReady(): boolean {
-    const { ownership, hasQuorum, describeIncompatible } = this.context
-    const hasKeys =
-      !this.#isOnProbation && !this.#sender.isSendingOwnKey && this.standIns?.isInDoubt !== true && this.#isSettled
-    return ownership.isReady && hasKeys && hasQuorum() && describeIncompatible() === undefined
-  }
-
-  #lacksMajority(): boolean {
-    const { ownership, hasQuorum } = this.context
-    return !hasQuorum() || (ownership.term === 0 && ownership.self.weight > 0)
+  get #isScanned(): boolean {
+    return this.#scanned === this.context.ownership.placement
   }
 
   /** Schedules a status update after a handoff has made progress. The delay grows with the number of remaining keys. */
-  onHandoffProgress(): void {
+  #onHandoffProgress(): void {
     const { host, ownership, run } = this.context
     if (this.#isProgressDue) return
     this.#isProgressDue = true
     host.afterCallback(() => {
       this.#isProgressDue = false
-      if (this.#isStopped) return
+      if (this.isStopped) return
       run(() => ownership.scheduleFlush(Math.min(this.#sender.outgoing.size / 100, 200)))
       this.onProgress()
     })
@@ -714,7 +473,7 @@ export class OpenRing extends Handle<RingEvents> implements Ring {
   }
 
   #assertRunning(): void {
-    if (this.#isStopped) throw this.closedError()
+    if (this.isStopped) throw this.closedError()
   }
 }
 

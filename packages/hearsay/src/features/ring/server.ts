@@ -3,14 +3,13 @@ import { isThenable, Waiters, type WaitOptions } from 'hearsay-common/io'
 import type { TraceContext } from '../../core/trace-context.ts'
 import { trackHandler } from '../../node/leave.ts'
 import type { RequestContext } from '../rpc/index.ts'
-import type { Backups } from './backups.ts'
 import { type Call, findCycle, readChain } from './call-chain.ts'
 import { inBackground, invariantOf, type RingContext } from './context.ts'
 import type { HandoffSender } from './handoff-sender.ts'
-import type { Hold, Holds } from './holds.ts'
+import type { Hold } from './holds.ts'
 import { KeyQueue } from './key-queue.ts'
 import { type Commit, type Eventual, type KeyStates, andThen } from './key-states.ts'
-import { shardOf } from './protocol/placement.ts'
+import { shardOf } from '../../core/placement.ts'
 import type { StandIns } from './stand-ins.ts'
 import { decode, encode, METHODS, REPLIES, reply, writerFor } from './wire.ts'
 
@@ -43,11 +42,9 @@ type Admission = Hold | Lender | 'moved' | 'busy' | undefined
 
 /** The parts of a ring that its server uses. */
 export interface ServerParts {
-  readonly holds: Holds
   readonly sender: HandoffSender
   readonly states: KeyStates | undefined
   readonly standIns: StandIns | undefined
-  readonly backups: Backups | undefined
   onServe(shard: number): void
 }
 
@@ -107,10 +104,10 @@ export class RingServer {
   }
 
   serves(key: string, shard: number = shardOf(key)): boolean {
-    const { ownership, hooks } = this.#ring
-    const { sender, standIns, backups } = this.#parts
+    const { ownership, hooks, holds } = this.#ring
+    const { sender, standIns, states } = this.#parts
     if (!ownership.serves(shard) || sender.isSending(key) || hooks.isWriting(key)) return false
-    return backups === undefined ? standIns?.doubts(shard) !== true : backups.prepare(shard) === 'serving'
+    return !holds.isCutOff(key) && states?.isDeferred(key) !== true && standIns?.doubts(shard) !== true
   }
 
   /**
@@ -119,20 +116,19 @@ export class RingServer {
    * has no hold, so it does not keep the key from moving.
    * @param borrowAfterMs - Allows the key's old owner to serve the request during a handoff. The new owner waits this
    *   long for the key, and then redirects the request to the old owner. The old owner does not wait.
-   * @throws {HearsayError} `ERR_UNAVAILABLE` if all copies of the key are on members that are gone.
    */
   admit(key: string, limits: WaitOptions, borrowAfterMs?: number, call?: Run): Eventual<Admission> {
-    const { host, ownership, settings } = this.#ring
+    const { host, ownership, settings, holds } = this.#ring
     const { queue } = this
     if (settings.concurrent) return this.#admitNow(key, limits, borrowAfterMs)
     if (!ownership.isOwner(shardOf(key))) return 'moved'
     // The operation that has the key's turn is itself waiting until it has a hold.
     const isTaken = queue.holderOf(key) !== undefined
-    if (isTaken && queue.waitingFor(key) + Number(!this.#parts.holds.has(key)) >= settings.maxWaiting) return 'busy'
+    if (isTaken && queue.waitingFor(key) + Number(!holds.has(key)) >= settings.maxWaiting) return 'busy'
     const { timeoutMs } = limits
     const deadline = host.now() + (timeoutMs ?? 0)
     const withTurn = (admission: Admission): Admission => {
-      if (typeof admission === 'object' && 'release' in admission) admission.onRelease = () => queue.leave(key)
+      if (typeof admission === 'object' && 'release' in admission) admission.onFree = () => queue.leave(key)
       else queue.leave(key)
       return admission
     }
@@ -161,7 +157,7 @@ export class RingServer {
   /** Call it just before the application gets a key. A run that has been evicted meanwhile no longer has its turn. */
   startRun(run: Run, hold: Hold): void {
     const { host, settings } = this.#ring
-    const hasTurn = settings.concurrent || hold.isReleased || this.queue.holderOf(run.key) === run
+    const hasTurn = settings.concurrent || hold.isCutOff || this.queue.holderOf(run.key) === run
     invariantOf(this.#ring, hasTurn, 'a key has one operation at a time')
     run.startedAt = host.now()
   }
@@ -176,10 +172,10 @@ export class RingServer {
    * @throws {HearsayError} `ERR_DEADLOCK` if that handler does not end.
    */
   checkHolder(key: string, chain: readonly Call[]): Promise<void> | undefined {
-    const { host, settings, warn } = this.#ring
+    const { settings, warn } = this.#ring
     const holder = this.queue.holderOf(key)
     if (typeof holder !== 'object' || holder.startedAt === undefined) return undefined
-    if (host.now() - holder.startedAt > settings.handoffTimeoutMs) {
+    if (this.#isOverdue(key)) {
       const problem = `a handler or hold has kept key "${key}" for over ${settings.handoffTimeoutMs} ms`
       warn('ERR_BUSY', `${problem}, and other requests wait for it: end it sooner, or set the option "concurrent"`)
     }
@@ -190,14 +186,28 @@ export class RingServer {
       .then((hasEnded) => (hasEnded ? undefined : Promise.reject(cycle)))
   }
 
+  /** Returns the keys whose work has gone on for `handoffTimeoutMs`, although it was cut off or other work waits for it. */
+  findStuck(): string[] {
+    const { host, settings, holds } = this.#ring
+    const blocking = [...holds.keys()].filter((key) => this.queue.waitingFor(key) > 0 && this.#isOverdue(key))
+    return [...new Set([...holds.cutOffBefore(host.now() - settings.handoffTimeoutMs), ...blocking])]
+  }
+
+  #isOverdue(key: string): boolean {
+    const { host, settings } = this.#ring
+    const holder = this.queue.holderOf(key)
+    return typeof holder === 'object' && host.now() - (holder.startedAt ?? Infinity) > settings.handoffTimeoutMs
+  }
+
   #admitNow(key: string, limits: WaitOptions, borrowAfterMs: number | undefined): Admission | Promise<Admission> {
-    const { host, ownership, settings } = this.#ring
-    const { holds, sender } = this.#parts
+    const { host, ownership, settings, counters, holds } = this.#ring
+    const { sender } = this.#parts
     host.reportLag()
     const shard = shardOf(key)
     const tryToHold = (): Hold | 'moved' | undefined => {
-      if (!this.#tryToServe(key, shard)) return ownership.isOwner(shard) ? undefined : 'moved'
-      this.#parts.backups?.open(shard) // the hold may write after the key has got a new owner
+      if (!this.serves(key, shard)) return ownership.isOwner(shard) ? undefined : 'moved'
+      counters.served++
+      this.#parts.onServe(shard)
       return holds.add(key)
     }
     const hold = tryToHold()
@@ -214,23 +224,10 @@ export class RingServer {
       .finally(() => borrowers.count--)
   }
 
-  /** Counts a request if this node serves its key. */
-  #tryToServe(key: string, shard: number): boolean {
-    const { counters, ownership } = this.#ring
-    const { backups } = this.#parts
-    if (this.serves(key, shard)) {
-      counters.served++
-      this.#parts.onServe(shard)
-      return true
-    }
-    if (ownership.serves(shard) && backups?.prepare(shard) === 'unavailable') throw backups.unavailable(key)
-    return false
-  }
-
   /** Handles a call of `METHODS.borrow`. */
   onBorrow(reader: ByteReader): Uint8Array {
     const key = reader.text('a key')
-    return this.#parts.holds.has(key) ? Uint8Array.of(Number(this.#parts.sender.loans.ask(key))) : new Uint8Array(0)
+    return this.#ring.holds.has(key) ? Uint8Array.of(Number(this.#parts.sender.loans.ask(key))) : new Uint8Array(0)
   }
 
   /** Repeatedly asks a key's old owner to serve the requests that are waiting for the handoff. */
@@ -258,7 +255,7 @@ export class RingServer {
   async onDeleteState(reader: ByteReader, call: RequestContext): Promise<Uint8Array> {
     const key = reader.text('a key')
     await this.checkHolder(key, readChain(reader))
-    const hold = await this.#admitCall(this.admit(key, call))
+    const hold = await orNothing(this.admit(key, call))
     if (typeof hold !== 'object' || 'lender' in hold) return this.#refuse(key, hold)
     try {
       if (this.#ring.ownership.hasResetSince(reader.double('a version'))) return this.#refuse(key, 'moved')
@@ -278,21 +275,22 @@ export class RingServer {
     if (check !== undefined) await check
     const own = this.createRun(key)
     const admission = this.admit(key, call, isNested ? 0 : Number.POSITIVE_INFINITY, own)
-    const hold = isThenable(admission) ? await this.#admitCall(admission) : admission
+    const hold = isThenable(admission) ? await orNothing(admission) : admission
     if (typeof hold !== 'object' || 'lender' in hold) return this.#refuse(key, hold)
+    let work: Eventual<Uint8Array> | undefined
     try {
       const { handle } = settings
       if (ownership.hasResetSince(reader.double('a version'))) return this.#refuse(key, 'moved')
       if (handle === undefined) return reply(REPLIES.noHandler)
       const context = new HandlerContext(call)
       const { term } = ownership
-      const work = this.#work(own, () => handle([...chain, own], key, request, context), hold)
-      const response = isThenable(work) ? await this.#track(this.#untilEvicted(key, work, hold, context)) : work
+      work = this.#work(own, () => handle([...chain, own], key, request, context), hold)
+      const response = isThenable(work) ? await this.#track(untilCutOff(work, hold, context)) : work
       if (ownership.term !== term) throw leaseLost(settings.name)
-      return reply(REPLIES.served, response as Uint8Array)
+      return reply(REPLIES.served, response)
     } finally {
-      if (own.startedAt !== undefined && !hold.isReleased) this.#parts.states?.onCutOff(key) // by the end of the lease
-      hold.release()
+      if (hold.isCutOff) inBackground(Promise.allSettled([work]).then(hold.release))
+      else hold.release()
     }
   }
 
@@ -303,7 +301,7 @@ export class RingServer {
     const run = (commit: Commit | undefined): Eventual<Uint8Array> => {
       const end = (): Eventual<void> => {
         this.endRun(own)
-        return this.finish(key, hold, commit)
+        return commit?.()
       }
       // The response may be the state itself, which the next request changes.
       const succeed = (response: unknown): Eventual<Uint8Array> => {
@@ -328,59 +326,34 @@ export class RingServer {
     return andThen(this.#parts.states?.begin(key), run)
   }
 
-  /** Ends the work on a key: saves its changes, or discards them if the key has been taken away. */
-  finish(key: string, hold: Hold, commit: Commit | undefined): Eventual<void> {
-    const { ownership, settings, hooks } = this.#ring
-    const { states, sender, backups, holds } = this.#parts
-    if (backups !== undefined) hold.isEvictable = false // a slow backup is not the handler's fault
-    if (!hold.isReleased) return commit?.()
-    const hasMoved = !ownership.isOwner(shardOf(key)) && !sender.outgoing.has(key)
-    const isRemoved = hasMoved && settings.merge === undefined
-    const clean = (): unknown =>
-      andThen(states?.onCutOffEnded(key, !isRemoved && !holds.has(key)), () => isRemoved && states?.remove(key))
-    void hooks.write(key, clean).catch(() => {})
-  }
-
-  /** A closed ring and a caller that has gone are no errors of the request. */
-  async #admitCall(admission: Eventual<Admission>): Promise<Admission> {
-    try {
-      return await admission
-    } catch (error) {
-      if (error instanceof HearsayError && error.code === 'ERR_UNAVAILABLE') throw error
-      return undefined
-    }
-  }
-
   #refuse(key: string, admission: Exclude<Admission, Hold>): Uint8Array {
     if (admission === 'busy') return reply(REPLIES.busy)
     if (typeof admission === 'object') return reply(REPLIES.lent, encodeUtf8(admission.lender))
     return reply(REPLIES.moved, encodeUtf8(this.#ring.ownership.placement.owner(shardOf(key))?.name ?? ''))
   }
 
-  /**
-   * Waits for a handler's result, and rejects if the handler is cut off. Unless the key is moving, the next work still
-   * waits for that handler, because their changes could not be distinguished.
-   */
-  #untilEvicted(key: string, result: PromiseLike<unknown>, hold: Hold, context: HandlerContext): Promise<unknown> {
-    const { ownership } = this.#ring
-    return new Promise((resolve, reject) => {
-      hold.onEvict = (reason) => {
-        const { onRelease } = hold
-        if (onRelease !== undefined && ownership.isOwner(shardOf(key)))
-          hold.onRelease = () => inBackground(Promise.allSettled([result]).then(onRelease))
-        reject(reason)
-        context.abort(reason)
-      }
-      result.then(resolve, reject)
-    })
-  }
-
   /** Makes a shutdown wait for a handler before the leave begins, while the handler can still use the node. */
-  #track(result: Promise<unknown>): Promise<unknown> {
+  #track(result: Promise<Uint8Array>): Promise<Uint8Array> {
     const { node, settings } = this.#ring
     trackHandler(node, `a handler of ring "${settings.name}"`, result)
     return result
   }
+}
+
+/** A closed ring and a caller that has gone are no errors of the request. */
+function orNothing(admission: Eventual<Admission>): Promise<Admission> {
+  return Promise.resolve(admission).catch(() => undefined)
+}
+
+/** Waits for a handler's response, and rejects as soon as the handler is cut off. */
+function untilCutOff(response: PromiseLike<Uint8Array>, hold: Hold, context: HandlerContext): Promise<Uint8Array> {
+  return new Promise((resolve, reject) => {
+    hold.onCutOff = (reason) => {
+      reject(reason)
+      context.abort(reason)
+    }
+    response.then(resolve, reject)
+  })
 }
 
 /** Returns the error for work that was still running when this node lost its lease. */

@@ -1,8 +1,7 @@
 import { ByteReader, type ByteWriter, errorMessage, HearsayError, plural } from 'hearsay-common'
 import type { RingContext } from './context.ts'
 import type { KeyStates } from './key-states.ts'
-import { type Candidate, candidate, outranks, SHARD_COUNT, shardOf } from './protocol/placement.ts'
-import { MAX_WEIGHT } from './protocol/protocol.ts'
+import { type Candidate, candidate, MAX_WEIGHT, outranks, SHARD_COUNT, shardOf } from '../../core/placement.ts'
 import { METHODS, writerFor } from './wire.ts'
 
 const MAX_FORMER_OWNERS = 64
@@ -45,7 +44,7 @@ interface Absence extends Omit<Presence, 'state'> {
 }
 
 /**
- * Keeps a member that has been away from serving old state, in a ring without backups. After a long pause or the end of
+ * Keeps a member that has been away from serving old state. After a long pause or the end of
  * its lease, the member asks the others which shards they have served since. It discards its state of those, and of the
  * shards that a member which is now gone may have served.
  */
@@ -185,7 +184,7 @@ export class StandIns {
   }
 
   async #judge(absence: Absence, answers: readonly Testimony[], mayWait: boolean): Promise<void> {
-    const { hooks, node, warn } = this.#ring
+    const { hooks, holds, node, warn } = this.#ring
     const { since, rivals, received } = absence
     const self = Number.parseInt(node.instance, 16)
     const mayReturn = ({ candidate: { name }, instance }: FormerOwner): boolean => {
@@ -210,6 +209,11 @@ export class StandIns {
       if (mayWait && !served.has(shard) && standIns.every(mayReturn)) doubtful.add(shard)
       else outdated.push(key)
     }
+    for (const key of outdated.filter((one) => holds.has(one)))
+      holds.evict(
+        key,
+        new HearsayError('ERR_MEMBER_LOST', `another member may have served key "${key}" during this work`),
+      )
     await Promise.all(outdated.map((key) => hooks.write(key, () => this.#states.remove(key))))
     if (outdated.length > 0) {
       const problem = `it discarded the state of ${plural(outdated.length, 'key')}, such as "${outdated[0]}"`

@@ -5,6 +5,9 @@ const MAX_KEY_BYTES = 1024
 const MAX_VALUE_BYTES = 15 * 1024 * 1024
 const SLAB = new Slab()
 
+/** The ring of a sharded map has the map's name after this prefix. */
+export const MAP_PREFIX = 'map:'
+
 /** The RPC methods that rings use. Each payload starts with the ring's name. */
 export const METHODS = {
   request: 'hearsay.ring.request',

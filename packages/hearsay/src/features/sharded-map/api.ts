@@ -1,6 +1,6 @@
 import type { CodecOption, Decoded } from '../../plugin-api/codec.ts'
 import type { Handle, HandleEvents } from '../../plugin-api/handle.ts'
-import type { RingEvents, RingOptions } from '../ring/index.ts'
+import type { RingOptions } from '../ring/index.ts'
 import type { RequestOptions } from '../rpc/index.ts'
 
 /** The method that the `shardedMap` plugin adds to a node. */
@@ -136,4 +136,10 @@ export interface ShardedMapEntry<T = unknown> {
 }
 
 /** The events of a sharded map. */
-export interface ShardedMapEvents extends HandleEvents, Pick<RingEvents, 'loss'> {}
+export interface ShardedMapEvents extends HandleEvents {
+  /**
+   * All members that had some of the keys are gone, so those keys are now empty. Without `requireQuorum`, the members may
+   * only be behind a partition, and their keys return with them.
+   */
+  loss: [loss: { readonly members: readonly string[] }]
+}

@@ -1,20 +1,14 @@
 import { copyString, HearsayError, randomUint48, Slab } from 'hearsay-common'
 import { Waiters, type WaitOptions } from 'hearsay-common/io'
+import { shardOf } from '../../core/placement.ts'
 import { packTraceContext, type TraceContext } from '../../core/trace-context.ts'
-import {
-  DEFAULT_TIMEOUT_MS,
-  emptyRing,
-  MAX_COPIED_BYTES,
-  NO_MAJORITY,
-  NOT_JOINED,
-  type OpenRing,
-  REQUESTS,
-  RESULT_MS,
-  shardOf,
-} from '../ring/index.ts'
+import { DEFAULT_TIMEOUT_MS, emptyRing, NO_MAJORITY, NOT_JOINED, REQUESTS } from '../ring/index.ts'
 import type { RequestOptions } from '../rpc/index.ts'
 import type { Attempt, Connections, Ticket } from './connections.ts'
+import type { Holder } from './holder.ts'
 import type { MapService } from './map-service.ts'
+import type { Reply } from './protocol/requests.ts'
+import { MAX_COPIED_BYTES, RESULT_MS } from './protocol/shard-copy.ts'
 import {
   type Batch,
   encodeBatch,
@@ -23,7 +17,6 @@ import {
   MAX_BATCH,
   OPERATIONS,
   type Operation,
-  type Reply,
   RETRY,
   readOutcomes,
   STATUSES,
@@ -134,7 +127,7 @@ class Request implements Batch {
  * moving: the client asks again, and can therefore distinguish a slow member from a slow move.
  */
 export class MapClient {
-  readonly #ring: OpenRing
+  readonly #holder: Holder
   readonly #service: MapService
   readonly #connections: Connections
   readonly #byKey = new Map<string, Request>()
@@ -143,43 +136,45 @@ export class MapClient {
   readonly #backingOff = new Set<Request>()
   readonly #freeIds: Pick<Batch, 'slot' | 'sequence'>[] = []
   readonly #waiters: Waiters
-  readonly #openedAt: number
+  /** When a node that has no cluster or no quorum is no longer just starting. */
+  readonly #startsUntil: number
   #queued = 0
   #local = 0
   #isWatching = false
 
-  constructor(ring: OpenRing, service: MapService, connections: Connections) {
-    this.#ring = ring
+  /** @param graceMs - How long the node may wait before it starts a cluster. */
+  constructor(holder: Holder, service: MapService, connections: Connections, graceMs: number) {
+    this.#holder = holder
     this.#service = service
     this.#connections = connections
-    this.#waiters = new Waiters(ring.context.host)
-    this.#openedAt = ring.context.host.now()
+    this.#waiters = new Waiters(holder.context.host)
+    this.#startsUntil = holder.context.host.now() + graceMs + STARTING_MS
   }
 
   /** Returns the response to an operation, at once if it is a read of this node's copy. */
   run(key: string, operation: Operation, options: CallOptions): Uint8Array | Promise<Uint8Array> {
-    const { node, settings, counters } = this.#ring.context
+    const { node, ownership, counters } = this.#holder.context
     counters.requests++
     if (REQUESTS.hasSubscribers)
-      return REQUESTS.trace({ node, ring: settings.name, key: '' }, ({ traceContext }) =>
+      return REQUESTS.trace({ node, ring: ownership.ring, key: '' }, ({ traceContext }) =>
         this.#start(key, operation, options, traceContext),
       )
-    const mayRead = isRead(operation) && options.signal === undefined && !this.#byKey.has(key) && !this.#ring.isCutOff
+    const mayRead = isRead(operation) && options.signal === undefined && !this.#byKey.has(key) && !this.#holder.isCutOff
     const response = mayRead && ++this.#local < LOCAL_PER_TURN ? this.#service.read(key, operation) : undefined
     return response ?? this.#start(key, operation, options)
   }
 
   /** Returns the error for an operation that fails fast, if this node knows that it is cut off. */
   checkReachable(): HearsayError | undefined {
-    const { host, ownership, hasQuorum, graceMs } = this.#ring.context
+    const { host, ownership, hasQuorum } = this.#holder.context
     if (ownership.hasJoined && hasQuorum()) return undefined
-    if (!this.#ring.isCutOff && host.now() - this.#openedAt < graceMs + STARTING_MS) return undefined
+    if (!this.#holder.isCutOff && host.now() < this.#startsUntil) return undefined
     return this.#error('ERR_EMPTY_RING', ownership.hasJoined ? `was not sent, because ${NO_MAJORITY}` : NOT_JOINED)
   }
 
   /** Returns for how long a shard's owner has failed to answer, in milliseconds. */
   silentMs(shard: number): number {
-    const owner = this.#ring.context.ownership.placement.owner(shard)
+    const owner = this.#holder.context.ownership.placement.owner(shard)
     return owner === undefined ? 0 : this.#connections.silentMs(owner.name)
   }
 
@@ -200,7 +195,7 @@ export class MapClient {
   }
 
   #start(key: string, operation: Operation, options: CallOptions, trace?: TraceContext): Promise<Uint8Array> {
-    const call = new Call(key, operation, options, trace, this.#ring.context.host.now())
+    const call = new Call(key, operation, options, trace, this.#holder.context.host.now())
     const { signal } = options
     const current = options.isUnordered === true ? undefined : this.#byKey.get(key)
     const refusal = options.failsFast === true ? this.checkReachable() : undefined
@@ -235,7 +230,7 @@ export class MapClient {
       }
     } else if (isRead(operation)) waitMs = Math.min(waitMs, this.#hurry(call, ageMs))
     if (call.hasEnded) return
-    call.timer = this.#connections.setTimer(waitMs, () => this.#review(call, this.#ring.context.host.now()))
+    call.timer = this.#connections.setTimer(waitMs, () => this.#review(call, this.#holder.context.host.now()))
   }
 
   /** Sends a read to another holder if those that have it are slow. Returns when to check again. */
@@ -256,7 +251,7 @@ export class MapClient {
   #send(request: Request, isOrdered: boolean): void {
     if (!isRead(request.first.operation)) {
       const id = this.#freeIds.pop()
-      request.slot = id?.slot ?? randomUint48(() => this.#ring.context.host.random())
+      request.slot = id?.slot ?? randomUint48(() => this.#holder.context.host.random())
       request.sequence = (id?.sequence ?? 0) + 1
     }
     if (isOrdered) this.#byKey.set(request.key, request)
@@ -266,7 +261,7 @@ export class MapClient {
 
   /** Starts the next attempt, or waits if no member is left to ask. */
   #dispatch(request: Request): void {
-    const { context, isCutOff } = this.#ring
+    const { context, isCutOff } = this.#holder
     const { ownership, hasQuorum } = context
     const failsFast = request.groups.every((group) => group.every(({ options }) => options.failsFast))
     const isEmpty = ownership.placement.candidates.length === 0 && ownership.isReady && hasQuorum()
@@ -292,11 +287,11 @@ export class MapClient {
 
   /** Returns the owner for a write. A read prefers this node, and then the holders that are not slow. */
   #choose({ shard, sequence, attempts, refusals }: Request): string | undefined {
-    const { context, backups } = this.#ring
+    const { context, shards } = this.#holder
     const owner = context.ownership.placement.owner(shard)?.name
     if (sequence > 0) return attempts.length + refusals.length === 0 ? owner : undefined
     const self = context.ownership.self.name
-    const holders = backups?.replication.primary.view?.holdersOf(shard) ?? []
+    const holders = shards.view?.holdersOf(shard) ?? []
     let best: string | undefined
     let bestRank = 0
     for (let i = -1; i < holders.length; i++) {
@@ -315,7 +310,7 @@ export class MapClient {
   }
 
   #serveLocally(request: Request, attempt: Attempt): void {
-    const { host, node } = this.#ring.context
+    const { host, node } = this.#holder.context
     const serve = (): void => {
       if (request.hasEnded) return
       // The later reply comes from within the replication protocol, which must not be entered again.
@@ -332,7 +327,7 @@ export class MapClient {
     if (request.hasEnded) return
     request.attempts = request.attempts.filter((other) => other !== attempt)
     if (reply.status === STATUSES.superseded && request.sequence > 0) {
-      request.slot = randomUint48(() => this.#ring.context.host.random()) // a faulty member has used the old one
+      request.slot = randomUint48(() => this.#holder.context.host.random()) // a faulty member has used the old one
       request.sequence = 1
       if (request.isRetry) return this.#fail(request, this.#definite(request, new Error('its result is unknown')))
     }
@@ -370,18 +365,13 @@ export class MapClient {
 
   /** Ends the backoffs whenever a key may have got an owner that serves it. */
   async #watchRing(): Promise<void> {
-    const ring = this.#ring
-    const { ownership } = ring.context
-    const state = (): unknown[] => [
-      ownership.hasJoined,
-      ownership.placement,
-      ring.isCutOff,
-      ring.backups?.replication.primary.view,
-    ]
+    const holder = this.#holder
+    const { ownership } = holder.context
+    const state = (): unknown[] => [ownership.hasJoined, ownership.placement, holder.isCutOff, holder.shards.view]
     this.#isWatching = true
     while (this.#backingOff.size > 0) {
       const before = state()
-      await ring.nextChange({})
+      await holder.nextChange({})
       if (state().every((part, i) => part === before[i])) continue
       for (const request of [...this.#backingOff]) {
         request.backoffMs = BACKOFF_MS.min
@@ -413,7 +403,7 @@ export class MapClient {
     if (call.request !== undefined) call.request.calls--
     if (call.onAbort !== undefined) call.options.signal?.removeEventListener('abort', call.onAbort)
     if (!(outcome instanceof Error)) return call.resolve(outcome)
-    this.#ring.context.counters.failed++
+    this.#holder.context.counters.failed++
     call.reject(outcome)
   }
 
@@ -431,14 +421,14 @@ export class MapClient {
     for (const { member, ticket } of request.attempts) this.#connections.cancel(member, ticket)
     if (sequence > 0) this.#freeIds.push({ slot, sequence })
     if (request.calls > 0) for (const group of groups) for (const call of group) call.request = undefined
-    const max = this.#ring.context.ownership.hasJoined ? MAX_BATCH : 1 // or each timeout would rebuild a whole batch
+    const max = this.#holder.context.ownership.hasJoined ? MAX_BATCH : 1 // or each timeout would rebuild a whole batch
     if (queue !== undefined && queue.size > 0) this.#send(new Request(nextBatch(queue, max), queue), true)
     else if (this.#byKey.get(key) === request) this.#byKey.delete(key)
     if (this.#waiters.size > 0) this.#waiters.notify()
   }
 
   #timeout({ request }: Call, timeoutMs: number): HearsayError {
-    const { context, isCutOff } = this.#ring
+    const { context, isCutOff } = this.#holder
     const { ownership } = context
     const [asked] = request?.attempts ?? []
     if (asked === undefined) {

@@ -8,8 +8,9 @@ import {
   MapLayer,
   type MapMessage,
   MAX_ITEMS,
-} from './protocol.ts'
-import { INTERRUPTED, type Reply, RETRY } from './wire.ts'
+  type Reply,
+} from './protocol/requests.ts'
+import { INTERRUPTED, RETRY } from './wire.ts'
 
 /** The approximate memory of a request or a reply, apart from its payload. */
 const ITEM_BYTES = 256

@@ -1,7 +1,8 @@
 import { ByteReader, copyString } from 'hearsay-common'
-import { type Backups, type OpenRing, shardOf } from '../ring/index.ts'
+import { shardOf } from '../../core/placement.ts'
 import { type CallOptions, MAX_TIMEOUT_MS, type MapClient } from './client.ts'
 import { applyCount, type Count, RecentCounts, readSum, type Sum, sumOf } from './count.ts'
+import type { Holder } from './holder.ts'
 import type { MapService } from './map-service.ts'
 import { COUNTS, isLazy, OPERATIONS, type Operation, plain, readTtl } from './wire.ts'
 
@@ -38,17 +39,17 @@ interface Backlog {
  * answered, so each has a deadline on the ring's clock.
  */
 export class Counters {
-  readonly #ring: OpenRing
+  readonly #holder: Holder
   readonly #client: MapClient
   readonly #service: MapService
   readonly #known: RecentCounts<Count & { readonly at: number }>
   readonly #backlogs = new Map<string, Backlog>()
 
-  constructor(ring: OpenRing, client: MapClient, service: MapService) {
-    this.#ring = ring
+  constructor(holder: Holder, client: MapClient, service: MapService) {
+    this.#holder = holder
     this.#client = client
     this.#service = service
-    this.#known = new RecentCounts(service.maxBytes)
+    this.#known = new RecentCounts(holder.options.maxBytes)
   }
 
   /** Runs a `count` operation. Resolves with the new count, or for `reset` with the old one. */
@@ -93,7 +94,7 @@ export class Counters {
         }
         backlog.sent++
         this.#backlogs.set(key, backlog)
-        this.#ring.context.warn('ERR_TIMEOUT', 'the owner of a count is slow, so this process counts alone meanwhile')
+        this.#holder.context.warn('ERR_TIMEOUT', 'the owner of a count is slow, so this process counts alone meanwhile')
         resolve(this.#countWhenReady(key, operation, backlog, true))
       }
       const options = { timeoutMs: MAX_TIMEOUT_MS, failsFast: true, fallback: { afterMs, run } }
@@ -148,7 +149,7 @@ export class Counters {
     const now = this.#now()
     const count = this.#known.get(key, now)
     this.#backlogs.delete(key)
-    if (count === undefined || this.#ring.isClosed) return
+    if (count === undefined || this.#holder.isClosed) return
     const ttlMs = count.expiresAt - now
     const block = { type: OPERATIONS.count, condition: COUNTS.block, ttlMs, argument: count.value }
     const late = backlog.hasBlocked && count.isBlocked ? block : backlog.unsent
@@ -161,11 +162,11 @@ export class Counters {
   }
 
   #time(): number {
-    return (this.#ring.backups as Backups).replication.time
+    return this.#holder.shards.time
   }
 
   #now(): number {
-    return this.#ring.context.host.elapsed()
+    return this.#holder.context.host.elapsed()
   }
 
   #send(key: string, operation: Operation, options: CallOptions): Promise<Uint8Array> {

@@ -1,16 +1,22 @@
 import { badOption, ByteReader, checkNoOptions, DecodeError, integers, type Rules } from 'hearsay-common'
+import { MAX_BACKUPS } from '../../core/placement.ts'
 import { unpackTraceContext } from '../../core/trace-context.ts'
 import type { Plugin } from '../../node/plugin.ts'
 import { resolveCodec } from '../../plugin-api/codec.ts'
 import { checkOpening, openedWith, reuse } from '../../plugin-api/handle.ts'
-import { type OpenRing, RING_RULES, ring, SERVICE } from '../ring/index.ts'
+import { partition } from '../partition/index.ts'
+import { baseSettings, MAP_PREFIX, RING_RULES, ringRegistry } from '../ring/index.ts'
 import { rpc } from '../rpc/index.ts'
 import type { ShardedMapApi, ShardedMapOptions } from './api.ts'
 import { Connections, type Serve } from './connections.ts'
+import { Holder } from './holder.ts'
 import { MapFolder } from './map-folder.ts'
-import { MapService } from './map-service.ts'
+import { MapService, mergeSessions } from './map-service.ts'
+import { REPLICATION_EVENTS, REPLICATION_PROTOCOL } from './protocol/protocol.ts'
+import { ReplicationLayer } from './protocol/replication-layer.ts'
+import type { Reply } from './protocol/requests.ts'
 import { OpenShardedMap } from './sharded-map.ts'
-import { type Batch, KEY_METHOD, NOTHING, RETRY, type Reply, RING_PREFIX, readBatch, SCAN_METHOD } from './wire.ts'
+import { type Batch, KEY_METHOD, NOTHING, RETRY, readBatch, SCAN_METHOD } from './wire.ts'
 
 export type * from './api.ts'
 export { type CallOptions, MAX_TIMEOUT_MS, SLOW_MS } from './client.ts'
@@ -22,11 +28,11 @@ export { CONDITIONS, GENERATION_MARK, MAX_TTL_MS, OPERATIONS } from './wire.ts'
 /** The maps without `maxBytes` divide this share of the heap. It leaves room for a failover, and for the application. */
 const HEAP_SHARE = 1 / 5
 const MAX_DEFAULT_BYTES = 512 * 1024 * 1024
-const { weight, tags, requireQuorum, codec, backups, signal } = RING_RULES
+const { weight, tags, requireQuorum, codec, signal } = RING_RULES
 const folder = { expected: 'the path of a folder', test: (value: unknown) => typeof value === 'string' && value !== '' }
 const RULES: Rules<ShardedMapOptions> = {
   codec,
-  backups,
+  backups: integers(0, MAX_BACKUPS),
   maxBytes: integers(1),
   weight,
   tags,
@@ -37,7 +43,7 @@ const RULES: Rules<ShardedMapOptions> = {
 
 /**
  * Adds `node.shardedMap()`: a key-value map for sessions, rate limits and other state with one current value per key. It
- * runs on a ring with backups, and serves the same purpose as Hazelcast's `IMap`.
+ * divides its keys as a ring does, keeps backups of them, and serves the same purpose as Hazelcast's `IMap`.
  *
  * @example
  * const node = await createNode({ plugins: [shardedMap()] })
@@ -49,8 +55,12 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
   return {
     name: 'shardedMap',
     setup(context) {
-      const rings = context.use(ring())
+      const rings = context.use(ringRegistry)
       const calls = context.use(rpc())
+      const quorum = context.use(partition()).partition
+      const replication = context.mount(REPLICATION_PROTOCOL, (env) => new ReplicationLayer(env))
+      /** The node closes only when its files are complete, even after the leave's timeout. */
+      const saves = new Set<Promise<unknown>>()
       const maps = new Map<string, OpenShardedMap<unknown>>()
       let mapsWithDefault = 0
       const defaultMaxBytes = (): number =>
@@ -70,6 +80,9 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
           : service.serve(key, batch, from, unpackTraceContext(trace || undefined), later)
       }
       const connections = new Connections(context, serve)
+      for (const type of REPLICATION_EVENTS)
+        replication.on(type, (event) => maps.get(event.ring.slice(MAP_PREFIX.length))?.holder.onEvent(event))
+      context.hook('close', async () => void (await Promise.all(saves)))
       context.hook('drain', async ({ signal: ends }) => {
         for (const map of [...maps.values()]) await map.flush({ signal: ends })
       })
@@ -94,6 +107,34 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
         response.set(body, 1)
         return response
       })
+      const open = (name: string, options: ShardedMapOptions): OpenShardedMap<unknown> => {
+        const { maxBytes, backups = 1, folder: path } = options
+        const format = resolveCodec(options.codec ?? 'structured')
+        const settings = baseSettings('sharded map', name, options)
+        const holder = rings.open(
+          MAP_PREFIX + name,
+          settings,
+          (base) =>
+            new Holder(context, base, {
+              layer: replication.layer,
+              register: settings.requireQuorum ? quorum?.views : undefined,
+              backups,
+              maxBytes: maxBytes === undefined ? defaultMaxBytes : () => maxBytes,
+              folder: path === undefined ? undefined : new MapFolder(context, path, settings),
+              merge: (ours, theirs) => mergeSessions(format, ours, theirs),
+              track: (saving) => void saves.add(saving),
+              onStop() {
+                maps.delete(name)
+                mapsWithDefault -= Number(maxBytes === undefined)
+                map.onStopped()
+              },
+            }),
+        )
+        const map = new OpenShardedMap(context, holder, new MapService(holder, format), connections, options.signal)
+        maps.set(name, map)
+        mapsWithDefault += Number(maxBytes === undefined)
+        return map
+      }
       return {
         shardedMap(name: string, options: ShardedMapOptions = {}) {
           checkOpening(context, { kind: 'sharded map', name, maxBytes: 100 }, options, RULES)
@@ -103,32 +144,7 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
             throw badOption(
               'folder cannot be combined with requireQuorum, because saved keys may return late: remove one',
             )
-          const {
-            codec: format = 'structured',
-            maxBytes,
-            backups: count = 1,
-            signal: closes,
-            folder: path,
-            ...rest
-          } = options
-          const service = new MapService(
-            name,
-            resolveCodec(format),
-            maxBytes === undefined ? defaultMaxBytes : () => maxBytes,
-          )
-          service.archive = path === undefined ? undefined : new MapFolder(context, path, service)
-          const settings = { ...rest, backups: count, concurrent: true, [SERVICE]: service }
-          const open = rings.ring(RING_PREFIX + name, settings) as OpenRing
-          service.attach(open)
-          const map = new OpenShardedMap(context, open, service, connections, closes)
-          maps.set(name, map)
-          mapsWithDefault += Number(maxBytes === undefined)
-          open.onStopped = () => {
-            maps.delete(name)
-            mapsWithDefault -= Number(maxBytes === undefined)
-            map.onStopped()
-          }
-          return openedWith(map, options) as never
+          return context.run(() => openedWith(open(name, options), options)) as never
         },
       }
     },

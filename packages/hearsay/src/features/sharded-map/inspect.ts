@@ -1,9 +1,29 @@
 import { ByteReader, decodeUtf8, HearsayError } from 'hearsay-common'
-import { checkKey, type RingDescription, shardOf, writerFor } from '../ring/index.ts'
+import { candidate, shardOf } from '../../core/placement.ts'
+import { checkKey, MAP_PREFIX, type RingDescription, writerFor } from '../ring/index.ts'
 import type { RpcApi } from '../rpc/index.ts'
-import { encodeBatch, KEY_METHOD, OPERATIONS, plain, RING_PREFIX, readOutcomes, readTtl, STATUSES } from './wire.ts'
+import { View } from './protocol/view.ts'
+import { encodeBatch, KEY_METHOD, OPERATIONS, plain, readOutcomes, readTtl, STATUSES } from './wire.ts'
 
 const TIMEOUT_MS = 5000
+
+/**
+ * Returns the names of the members that keep the backups of a key. Only the ring of a sharded map has any.
+ *
+ * @example
+ * for (const ring of (await describeRings(node)).rings) console.log(backupsOf(ring, 'asha'))
+ */
+export function backupsOf({ participants }: RingDescription, key: string): string[] {
+  const members = participants.map(({ member: { name, zone, host }, weight, claims, backups }, id) => ({
+    ...candidate(name, weight, zone, claims),
+    id,
+    instance: id,
+    host,
+    backups,
+  }))
+  const [, ...backups] = new View({ number: 0, digest: 0 }, members).holdersOf(shardOf(key))
+  return backups.map(({ name }) => name)
+}
 
 /**
  * Reads a key of a sharded map that this node has not opened. The owner converts the value to JSON.
@@ -48,7 +68,7 @@ async function send(
   slot?: number,
 ): Promise<Uint8Array> {
   checkKey(key)
-  if (!name.startsWith(RING_PREFIX)) throw new HearsayError('ERR_BAD_OPTION', `ring "${name}" is not a sharded map`)
+  if (!name.startsWith(MAP_PREFIX)) throw new HearsayError('ERR_BAD_OPTION', `ring "${name}" is not a sharded map`)
   const owner = placement.owner(shardOf(key))?.name
   const batch = {
     slot: slot ?? 0,
@@ -56,7 +76,7 @@ async function send(
     operations: [plain(operation)],
     isRetry: false,
   }
-  const writer = writerFor(name.slice(RING_PREFIX.length))
+  const writer = writerFor(name.slice(MAP_PREFIX.length))
   writer.text(key)
   const payload = encodeBatch(batch, writer)
   const reply =

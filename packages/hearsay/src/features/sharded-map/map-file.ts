@@ -2,8 +2,10 @@
 import { ByteReader, ByteWriter } from 'hearsay-common'
 import type { FileHandle } from 'hearsay-common/io'
 import { crc32 } from '../../codec/index.ts'
+import { SHARD_COUNT } from '../../core/placement.ts'
 import { type ClusterStamp, toStamp } from '../../node/startup/cluster-id.ts'
-import { Clears, MAX_SHARD_BYTES, MAX_TIME_US, type SavedShards, SHARD_COUNT, ShardCopy } from '../ring/index.ts'
+import { Clears } from './protocol/clears.ts'
+import { MAX_SHARD_BYTES, MAX_TIME_US, ShardCopy } from './protocol/shard-copy.ts'
 
 /** Includes the version of the format. */
 const MAGIC = 'hearsay map 1'
@@ -11,6 +13,13 @@ const MAGIC = 'hearsay map 1'
 const BLOCK_HEADER_BYTES = 8
 const BLOCK_BYTES = 256 * 1024
 const MAX_BLOCK_BYTES = 16 * MAX_SHARD_BYTES
+
+/** Some shards of a map. The times are on the ring's clock. */
+export interface SavedShards {
+  readonly shards: readonly (readonly [id: number, copy: ShardCopy])[]
+  readonly savedAt: number
+  readonly clears: Clears
+}
 
 /** The first block of a file. */
 export interface MapFileHeader extends Pick<SavedShards, 'savedAt'> {

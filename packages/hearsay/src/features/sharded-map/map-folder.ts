@@ -3,8 +3,8 @@ import { fileError, writeFileAtomically } from 'hearsay-common/io'
 import { sha256 } from '../../core/sha256.ts'
 import { lifecycleOf } from '../../node/leave.ts'
 import { type Context, log } from '../../plugin-api/context.ts'
-import { type Archive, type SavedShards, TOMBSTONE_MS } from '../ring/index.ts'
-import { encodeMapFile, type MapFileHeader, readMapFile } from './map-file.ts'
+import { encodeMapFile, type MapFileHeader, readMapFile, type SavedShards } from './map-file.ts'
+import { TOMBSTONE_MS } from './protocol/replication.ts'
 
 const EXTENSION = '.shards'
 /** A file that cannot be used gets this suffix. */
@@ -13,7 +13,7 @@ const SET_ASIDE = '.rejected'
 const POLL_MS = 500
 
 /** The files in which a map outlasts a stop of all members. See README.md. */
-export class MapFolder implements Archive {
+export class MapFolder {
   readonly #context: Context
   readonly #folder: string
   readonly #name: string
@@ -37,7 +37,7 @@ export class MapFolder implements Archive {
     this.#prefix = `${name.replace(/[^\w-]/g, '_').slice(0, 40)}-${toHex(sha256(encodeUtf8(name)).subarray(0, 4))}.`
   }
 
-  /** Takes all of the map's files out of the folder. Never rejects. */
+  /** Takes all of the map's files out of the folder, unless `isWanted` returns false. Never rejects. */
   async load(isWanted: () => boolean): Promise<SavedShards[]> {
     const { files } = this.#context.host
     const saved: SavedShards[] = []
@@ -66,7 +66,15 @@ export class MapFolder implements Archive {
     log(this.#context, { map: this.#name, path }, 'map saved')
   }
 
-  watch(ring: Parameters<Archive['watch']>[0]): () => void {
+  /**
+   * Calls `reload` when more shards have been saved, and `freeze` if the process exits without a leave. Returns a function
+   * that ends both.
+   */
+  watch(ring: {
+    reload(): void
+    freeze(withBackups: boolean): SavedShards | undefined
+    isOnlyOwner(): boolean
+  }): () => void {
     const { host, node, settings } = this.#context
     let isWatching = true
     const poll = async (): Promise<void> => {

@@ -1,27 +1,23 @@
 import { badOption, type ByteReader, encodeUtf8, HearsayError } from 'hearsay-common'
+import { SHARD_COUNT, shardOf } from '../../core/placement.ts'
 import type { TraceContext } from '../../core/trace-context.ts'
 import { type Codec, decodeValue, encodeValue } from '../../plugin-api/codec.ts'
+import { HANDLERS, writerFor } from '../ring/index.ts'
+import { applyCount, type Count, encodeSum, RecentCounts } from './count.ts'
+import type { Holder } from './holder.ts'
+import { MemoryLimit } from './memory.ts'
+import { readPrefix } from './protocol/clears.ts'
+import type { LocalShard, ReplicatedShards } from './protocol/replicated-shards.ts'
+import type { Reply } from './protocol/requests.ts'
 import {
-  type Backups,
   type Dot,
   Entry,
-  HANDLERS,
   MAX_RESULT_BYTES,
   MAX_SHARD_BYTES,
-  type OpenRing,
   RESULT_MS,
-  type Service,
-  SHARD_COUNT,
-  readPrefix,
-  type Shard,
-  type ShardCopy,
   type Stamp,
-  shardOf,
   sizeOf,
-  writerFor,
-} from '../ring/index.ts'
-import { applyCount, type Count, encodeSum, RecentCounts } from './count.ts'
-import { Eviction } from './eviction.ts'
+} from './protocol/shard-copy.ts'
 import {
   type Batch,
   CONDITIONS,
@@ -36,7 +32,6 @@ import {
   OPERATIONS,
   type Operation,
   RETRY,
-  type Reply,
   SCANS,
   STATUSES,
   writeOutcome,
@@ -64,14 +59,14 @@ interface Outcome {
 }
 
 /** Runs the operations of a sharded map on the holders of their key. */
-export class MapService implements Service {
+export class MapService {
   readonly name: string
   readonly subject: string
-  readonly report: Service['report']
-  readonly maxBytes: () => number
-  archive: Service['archive']
   hasSessions = false
   readonly codec: Codec<unknown>
+  readonly #holder: Holder
+  readonly #shards: ReplicatedShards
+  readonly #memory: MemoryLimit
   readonly #valueName: string
   /** The counts for which the map has no room. They have no backup, but keep a client from switching a limit off. */
   readonly #overflow: RecentCounts
@@ -80,60 +75,35 @@ export class MapService implements Service {
   #uses = 0
   /** How much of the {@link RESERVE} is in use. */
   #reserveBytes = 0
-  #ring!: OpenRing
-  #backups!: Backups
-  #eviction!: Eviction
 
-  constructor(name: string, codec: Codec<unknown>, maxBytes: () => number) {
-    this.name = name
-    this.subject = `sharded map "${name}"`
-    this.report = { kind: 'sharded map', name }
-    this.maxBytes = maxBytes
+  constructor(holder: Holder, codec: Codec<unknown>) {
+    this.name = holder.name
+    this.subject = holder.context.settings.subject
     this.codec = codec
+    this.#holder = holder
+    this.#shards = holder.shards
+    this.#memory = new MemoryLimit(holder)
     this.#valueName = `a value of ${this.subject}`
-    this.#overflow = new RecentCounts(maxBytes)
-    this.#replacements = new RecentCounts(maxBytes)
+    this.#overflow = new RecentCounts(holder.options.maxBytes)
+    this.#replacements = new RecentCounts(holder.options.maxBytes)
   }
 
   get #now(): number {
-    return this.#ring.context.host.elapsed()
-  }
-
-  attach(ring: OpenRing): void {
-    this.#ring = ring
-    this.#backups = ring.backups as Backups
-    this.#eviction = new Eviction(ring)
-  }
-
-  /** Ends a session that has different generations on the two sides, because one of them has been replaced. */
-  merge(...values: Uint8Array[]): Uint8Array | undefined {
-    try {
-      const [ours, theirs] = values.map((value) => {
-        const text = this.decode(value)
-        return typeof text === 'string' && text.startsWith(GENERATION_MARK) ? text.split('{', 1)[0] : undefined
-      })
-      return ours === theirs ? undefined : encodeValue(this.codec, GENERATION_MARK)
-    } catch {
-      return undefined // a read of the key reports that it cannot be decoded
-    }
+    return this.#holder.context.host.elapsed()
   }
 
   /** Returns the response to a read, if this node has it at once. */
   read(key: string, operation: Operation, id: number = shardOf(key)): Uint8Array | undefined {
-    const { host, ownership, counters } = this.#ring.context
-    const backups = this.#backups
+    const { host, ownership, counters, run } = this.#holder.context
     const allowsPending = operation.type !== OPERATIONS.get
     host.reportLag()
-    const isOwner = ownership.serves(id) && backups.prepare(id) === 'serving'
-    if (!isOwner && !backups.replication.isReadable(id, allowsPending)) return undefined
-    const shard = backups.table.get(id)
-    // No reader has seen a pending write, so a read can come before it, and need not wait for a slow backup.
-    const skipsPending = !allowsPending && shard?.pending !== undefined && shard.lastWrite(key)?.mode !== 'lazy'
-    const entry = skipsPending ? shard.copy.get(key) : shard?.get(key)
+    const entry = run(() => this.#shards.read(id, key, allowsPending))
+    if (entry === false) return undefined
     const now = host.elapsed()
     const hasExpired = entry !== undefined && entry.expiresAt <= now
-    if (!allowsPending && (hasExpired || (isOwner && shard?.isCommitted === false))) return undefined
-    if (isOwner) counters.served++
+    if (hasExpired && !allowsPending) return undefined
+    const shard = this.#shards.local.get(id)
+    if (ownership.isOwner(id)) counters.served++
     if (shard !== undefined) shard.usedAt = ++this.#uses
     return this.#describe(hasExpired ? undefined : entry, now, operation)
   }
@@ -160,57 +130,65 @@ export class MapService implements Service {
         const reply = this.#serve(key, batch, resolve)
         if (reply !== undefined) resolve(reply)
       })
-    const { node, name: ring } = this.#ring
-    return void HANDLERS.trace({ node, ring, key: '', from, traceContext }, run).then(later, () => later(INTERRUPTED))
+    const { node, ownership } = this.#holder.context
+    const traced = { node, ring: ownership.ring, key: '', from, traceContext }
+    return void HANDLERS.trace(traced, run).then(later, () => later(INTERRUPTED))
   }
 
   #serve(key: string, batch: Batch, later: (reply: Reply) => void): Reply | undefined {
-    const { host, ownership, counters } = this.#ring.context
-    const backups = this.#backups
-    const { slot, sequence, operations } = batch
+    const { host, run } = this.#holder.context
     const id = shardOf(key)
     try {
-      const response = sequence === 0 ? this.read(key, operations[0] as Operation, id) : host.reportLag()
+      const response = batch.sequence === 0 ? this.read(key, batch.operations[0] as Operation, id) : host.reportLag()
       if (response !== undefined) return { status: STATUSES.served, body: response }
     } catch (error) {
       if (!(error instanceof HearsayError)) throw error
       return failure(error)
     }
-    const availability = ownership.serves(id) ? backups.prepare(id) : 'foreign'
-    if (availability !== 'serving') return availability === 'unavailable' ? failure(backups.unavailable(key)) : RETRY
+    return run(() => this.#serveAsOwner(id, key, batch, later))
+  }
+
+  #serveAsOwner(id: number, key: string, batch: Batch, later: (reply: Reply) => void): Reply | undefined {
+    const shards = this.#shards
+    const { slot, sequence, operations } = batch
+    const shard = shards.open(id)
+    if (shard === undefined)
+      return shards.availabilityOf(id) === 'unavailable' ? failure(this.#holder.unavailable()) : RETRY
     const isLazyBatch = operations.every(isLazy)
-    const recorded = sequence > 0 ? backups.table.resultOf(id, slot, sequence) : undefined
+    const recorded = sequence > 0 ? shards.local.resultOf(id, slot, sequence) : undefined
     if (recorded === 'superseded') return { status: STATUSES.superseded, body: NOTHING }
-    if (isLazyBatch && backups.replication.primary.pending.writes > this.#overflow.capacity) return RETRY
-    const shard = backups.open(id) as Shard
+    if (isLazyBatch && shards.pending.writes > this.#overflow.capacity) return RETRY
     const body =
       recorded ?? (sequence === 0 ? this.#removeExpired(key, shard) : this.#run(key, shard, batch, isLazyBatch))
     const reply = { status: STATUSES.served, body }
     shard.usedAt = ++this.#uses
-    counters.served++
-    if (isLazyBatch || shard.pending === undefined) return reply
+    this.#holder.context.counters.served++
+    if (isLazyBatch || !shard.hasPending) return reply
     shard.afterPending((isCommitted) => later(isCommitted ? reply : INTERRUPTED))
     return undefined
   }
 
   /** Answers a `get`. An expired key is removed first, or a backup with a later deadline could revive it. */
-  #removeExpired(key: string, shard: Shard): Uint8Array {
+  #removeExpired(key: string, shard: LocalShard): Uint8Array {
     const now = this.#now
     const entry = shard.get(key)
     if (entry === undefined || entry.expiresAt > now) return this.#describe(entry, now, { type: OPERATIONS.get })
-    const change = { ...this.#backups.nextStamp(shard), entries: [[key, undefined] as const], result: undefined }
-    this.#ring.context.run(() => this.#backups.replication.primary.write(shard, change))
+    this.#shards.remove(shard, [key])
     return NOTHING
   }
 
   /** Runs a request as one change. It stops early if the responses get too large to be kept for a retry. */
-  #run(key: string, shard: Shard, { slot, sequence, operations, isRetry }: Batch, isLazyBatch: boolean): Uint8Array {
-    const backups = this.#backups
+  #run(
+    key: string,
+    shard: LocalShard,
+    { slot, sequence, operations, isRetry }: Batch,
+    isLazyBatch: boolean,
+  ): Uint8Array {
     const writer = writerFor()
     const hasRoom = !isLazyBatch && this.#evictFor(key, shard, operations)
     const now = this.#now
     const stored = shard.get(key)
-    const first = backups.nextStamp(shard)
+    const first = this.#shards.nextStamp(shard)
     let entry = stored !== undefined && stored.expiresAt > now ? stored : undefined
     let last: Stamp | undefined
     for (const operation of operations) {
@@ -225,7 +203,7 @@ export class MapService implements Service {
         if (writer.length + outcome.response.length > MAX_RESULT_BYTES - 8) break
         if ('entry' in outcome) {
           const isChecked = type === OPERATIONS.count || (type === OPERATIONS.cache && hasRoom)
-          const refusal = isChecked ? undefined : backups.checkRoom(shard, key, outcome.entry)
+          const refusal = isChecked ? undefined : this.#memory.checkRoom(shard, key, outcome.entry)
           if (type === OPERATIONS.save) this.#useReserve(shard, key, entry, outcome.entry, refusal)
           else if (refusal !== undefined) throw refusal
           entry = outcome.entry
@@ -243,33 +221,39 @@ export class MapService implements Service {
     const entries = entry === stored ? [] : [[key, entry] as const]
     const change = { view, writer: author, version, entries, result: { slot, sequence, response } }
     const mode = isLazyBatch ? 'lazy' : operations.every(isOfStore) ? 'quiet' : 'normal'
-    this.#ring.context.run(() => backups.replication.primary.write(shard, change, undefined, mode))
+    this.#shards.write(shard, change, undefined, mode)
     return response
   }
 
   /** Lets a session that exists change in spite of a refusal. @throws {HearsayError} The refusal. */
-  #useReserve(shard: Shard, key: string, before: Entry | undefined, after: Entry | undefined, refusal?: Error): void {
+  #useReserve(
+    shard: LocalShard,
+    key: string,
+    before: Entry | undefined,
+    after: Entry | undefined,
+    refusal?: Error,
+  ): void {
     const growth = sizeOf(key, after) - sizeOf(key, before)
     const exists = before?.isTombstone === false
     if (refusal === undefined) {
       this.#reserveBytes = Math.max(0, this.#reserveBytes - Math.abs(growth)) // it has shrunk, or there is room again
       return
     }
-    if (!exists || this.#reserveBytes + growth > RESERVE.share * this.maxBytes()) throw refusal
-    if (this.#backups.checkRoom(shard, key, after, RESERVE.maxExcess) !== undefined) throw refusal
+    if (!exists || this.#reserveBytes + growth > RESERVE.share * this.#holder.options.maxBytes()) throw refusal
+    if (this.#memory.checkRoom(shard, key, after, RESERVE.maxExcess) !== undefined) throw refusal
     this.#reserveBytes += growth
   }
 
   /** Evicts what some operations need. Returns whether that has made room for the values of a cache. */
-  #evictFor(key: string, shard: Shard, operations: readonly Operation[]): boolean {
+  #evictFor(key: string, shard: LocalShard, operations: readonly Operation[]): boolean {
     let largest = -1
     for (const { type, argument } of operations) {
       if (type === OPERATIONS.cache) largest = Math.max(largest, (argument as Uint8Array).length)
-      else if (type === OPERATIONS.destroy) this.#eviction.limitTombstones()
+      else if (type === OPERATIONS.destroy) this.#memory.limitTombstones()
     }
     if (largest < 0) return false
     const growth = sizeOf(key, { isTombstone: false, length: largest }) - sizeOf(key, shard.get(key))
-    return this.#eviction.makeRoom(shard, key, growth) && shard.bytes + growth <= MAX_SHARD_BYTES
+    return this.#memory.makeRoom(shard, key, growth) && shard.bytes + growth <= MAX_SHARD_BYTES
   }
 
   /**
@@ -279,15 +263,14 @@ export class MapService implements Service {
   async scan(request: ByteReader): Promise<Uint8Array> {
     const kind = request.integer('a kind of scan', 0, SCANS.markCleared)
     let next = request.integer('a shard', 0, SHARD_COUNT - 1)
-    const { ownership } = this.#ring.context
-    const backups = this.#backups
-    const { replication, awaited } = backups
-    const { change } = replication
-    const lazy = [...replication.primary.busy].filter(({ pending }) => pending?.some(({ mode }) => mode === 'lazy'))
-    if (lazy.length > 0) await Promise.all(lazy.map(async ({ id }) => backups.committed(id))) // they have been answered
-    if (replication.change !== change) return NOTHING
-    if (!(change.isRestored || change.isBlocked) || !ownership.isReady || !ownership.isInTerm) return NOTHING
-    if (awaited.length > 0)
+    const { ownership, run } = this.#holder.context
+    const shards = this.#shards
+    const { restoredIn, lazy } = shards
+    // Those writes have been answered, so the scan must see them.
+    if (lazy.length > 0) await Promise.all(lazy.map((shard) => new Promise((resolve) => shard.afterPending(resolve))))
+    if (restoredIn === undefined || shards.restoredIn !== restoredIn || !ownership.isReady || !ownership.isInTerm)
+      return NOTHING
+    if (shards.awaited.length > 0)
       throw new HearsayError(
         'ERR_UNAVAILABLE',
         `some keys of ${this.subject} are only on failed members: see node.findings()`,
@@ -298,39 +281,43 @@ export class MapService implements Service {
     const writes: Promise<boolean>[] = []
     let count = 0
     if (kind === SCANS.markCleared) {
-      replication.clears.add(readPrefix(request), replication.time)
+      shards.clears.add(readPrefix(request), shards.time)
       next = SHARD_COUNT
     }
     if (kind === SCANS.size) {
       count = await this.#countKeys(now)
-      if (replication.change !== change) return NOTHING
+      if (shards.restoredIn !== restoredIn) return NOTHING
       next = SHARD_COUNT
     }
     for (; next < SHARD_COUNT && count < PAGE_KEYS; next++) {
-      const copy = backups.table.get(next)?.copy
+      const copy = shards.local.get(next)?.copy
       if (copy === undefined || !ownership.isOwner(next)) continue
       const live = liveKeys(copy, now)
       count += live.length
       if (kind === SCANS.keys) keys.push(...live)
       if (kind !== SCANS.clear || live[0] === undefined) continue
-      const shard = backups.open(next)
+      const shard = run(() => shards.open(next))
       if (shard === undefined) return NOTHING
-      const stamp = backups.nextStamp(shard)
-      const entries = live.map((key) => [key, backups.tombstone(stamp)] as const)
-      writes.push(backups.write(shard, { ...stamp, entries, result: undefined }))
+      const stamp = shards.nextStamp(shard)
+      const change = {
+        ...stamp,
+        entries: live.map((key) => [key, this.#holder.tombstone(stamp)] as const),
+        result: undefined,
+      }
+      writes.push(new Promise((resolve) => run(() => shards.write(shard, change, resolve))))
     }
     if ((await Promise.all(writes)).includes(false)) return NOTHING
     const writer = writerFor()
-    for (const number of [change.digest, owners, next, count]) writer.integer(number)
+    for (const number of [restoredIn.digest, owners, next, count]) writer.integer(number)
     for (const key of keys) writer.text(key)
     return writer.toBytes()
   }
 
   async #countKeys(now: number): Promise<number> {
-    const { ownership, host } = this.#ring.context
+    const { ownership, host } = this.#holder.context
     let count = 0
     let shards = 0
-    for (const { id, copy } of this.#backups.table) {
+    for (const { id, copy } of this.#shards.local) {
       if (ownership.isOwner(id)) count += copy.nextExpiry > now ? copy.size : liveKeys(copy, now).length
       if (++shards % SHARDS_PER_TURN === 0) await new Promise<void>((resolve) => host.defer(resolve))
     }
@@ -367,11 +354,11 @@ export class MapService implements Service {
     }
     if (type === OPERATIONS.destroy || (type === OPERATIONS.revoke && this.hasSessions)) {
       // Only the other side of a partition can have a session that is absent here, and its TTL is unknown.
-      const isUnknown = current === undefined && type === OPERATIONS.destroy && this.#backups.replication.mayBeSplit
+      const isUnknown = current === undefined && type === OPERATIONS.destroy && this.#shards.mayBeSplit
       const expiresAt = Math.max(current?.expiresAt ?? 0, now + MIN_TOMBSTONE_MS, isUnknown ? now + ttlMs : 0)
       return stored?.isFinal === true ? { response: NO } : { response: existed, entry: new Entry(dot, null, expiresAt) }
     }
-    const entry = stored?.isFinal === true ? undefined : this.#backups.tombstone(dot) // the other side may have the key
+    const entry = stored?.isFinal === true ? undefined : this.#holder.tombstone(dot) // the other side may have the key
     return entry === undefined && current === undefined ? { response: NO } : { response: existed, entry }
   }
 
@@ -384,9 +371,16 @@ export class MapService implements Service {
     return current !== undefined && (condition === CONDITIONS.present || condition === current.version)
   }
 
-  #count(key: string, shard: Shard, operation: Operation, stored: Entry | undefined, dot: Dot, now: number): Outcome {
+  #count(
+    key: string,
+    shard: LocalShard,
+    operation: Operation,
+    stored: Entry | undefined,
+    dot: Dot,
+    now: number,
+  ): Outcome {
     const { lateAt = Infinity, deadline = Infinity } = operation
-    const { time } = this.#backups.replication
+    const { time } = this.#shards
     const leftMs = time > lateAt ? (deadline - time) / 1000 : Infinity
     const isReplacement = !isLazy(operation)
     if (!(leftMs > 0) || (time > lateAt && lateAt <= (this.#replacements.get(key, now)?.time ?? -Infinity)))
@@ -400,14 +394,14 @@ export class MapService implements Service {
     const response = shown === undefined ? NOTHING : encodeSum(shown, now)
     if (after === before) return { response }
     if (overflow !== undefined) this.#overflow.set(key, undefined)
-    if (after === undefined) return { response, entry: this.#backups.tombstone(dot) }
+    if (after === undefined) return { response, entry: this.#holder.tombstone(dot) }
     const entry = this.#entryOf(after, dot)
     const excess = isReplacement || after.isBlocked ? RESERVE.share : 0
-    const refusal = inMap === undefined ? this.#backups.checkRoom(shard, key, entry, excess) : undefined
+    const refusal = inMap === undefined ? this.#memory.checkRoom(shard, key, entry, excess) : undefined
     if (refusal === undefined) return { response, entry }
     if (isReplacement) throw refusal
     this.#overflow.set(key, after)
-    this.#ring.context.warn(
+    this.#holder.context.warn(
       'ERR_STORE_FULL',
       `some counts have no backup, because there is no room: ${refusal.message}`,
     )
@@ -431,12 +425,25 @@ export class MapService implements Service {
   }
 }
 
+/** Ends a session that has different generations on the two sides of a partition, because one of them has been replaced. */
+export function mergeSessions(codec: Codec<unknown>, ...values: Uint8Array[]): Uint8Array | undefined {
+  try {
+    const [ours, theirs] = values.map((value) => {
+      const text = decodeValue(codec, value, 'a session')
+      return typeof text === 'string' && text.startsWith(GENERATION_MARK) ? text.split('{', 1)[0] : undefined
+    })
+    return ours === theirs ? undefined : encodeValue(codec, GENERATION_MARK)
+  } catch {
+    return undefined // a read of the key reports that it cannot be decoded
+  }
+}
+
 /** Returns whether a write comes from a store, which reads with `peek`. */
 function isOfStore({ type }: Operation): boolean {
   return type === OPERATIONS.save || type === OPERATIONS.renew || type === OPERATIONS.cache
 }
 
-function liveKeys(copy: ShardCopy, now: number): string[] {
+function liveKeys(copy: LocalShard['copy'], now: number): string[] {
   const keys: string[] = []
   for (const [key, { isTombstone, expiresAt }] of copy.entries) if (!isTombstone && expiresAt > now) keys.push(key)
   return keys

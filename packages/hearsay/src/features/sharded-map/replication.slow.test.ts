@@ -2,19 +2,18 @@ import { ByteWriter } from 'hearsay-common'
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { KEYS, type Member, start } from '../../../../../test/features/sharded-map/cluster.ts'
 import { useOneHost } from '../../../../../test/support/one-host.ts'
+import { candidate, shardOf } from '../../core/placement.ts'
 import { VirtualHost } from '../../testing/virtual-host.ts'
 import { VirtualSocket } from '../../testing/virtual-tcp.ts'
 import { ViewRecords } from '../partition/protocol/view-records.ts'
-import { candidate } from '../ring/protocol/placement.ts'
-import { RING_TAGS } from '../ring/protocol/protocol.ts'
-import { History } from '../ring/protocol/replication/history.ts'
-import { Link } from '../ring/protocol/replication/link.ts'
-import { Primary } from '../ring/protocol/replication/primary.ts'
-import { writeRecord } from '../ring/protocol/replication/records.ts'
-import { Replication, TOMBSTONE_MS } from '../ring/protocol/replication/replication.ts'
-import { View } from '../ring/protocol/replication/view.ts'
-import { WAIT } from '../ring/protocol/replication/work.ts'
-import { shardOf } from '../ring/index.ts'
+import { Connections } from './connections.ts'
+import { History } from './protocol/history.ts'
+import { Link } from './protocol/link.ts'
+import { Primary } from './protocol/primary.ts'
+import { writeRecord } from './protocol/records.ts'
+import { Replication, TOMBSTONE_MS } from './protocol/replication.ts'
+import { View } from './protocol/view.ts'
+import { WAIT } from './protocol/work.ts'
 
 const QUORUM = { requireQuorum: true }
 const nodesOf = (members: readonly Member[]) => members.map(({ node }) => node)
@@ -315,6 +314,100 @@ describe('a sharded map', () => {
   })
 })
 
+describe('the copies of a sharded map', () => {
+  const valuesOn = async ({ map }: Member): Promise<Set<unknown>> =>
+    new Set(await Promise.all(KEYS.map((key) => map.get(key))))
+
+  // regression: failed-start-destroys-ring-state
+  it('survive a release that crashes as soon as it is ready', async () => {
+    const { net, members, add, all } = await start(1)
+    await all((key) => members[0].map.set(key, 1))
+    const broken = await add()
+    await net.settle(broken.map.ready())
+    net.crash(broken.node)
+    await net.advance(10_000)
+    expect(await net.settle(valuesOn(members[0]))).toEqual(new Set([1]))
+  })
+
+  it('make writes wait for a frozen backup while their keys move', async () => {
+    const { net, members, add, all } = await start(2)
+    await all((key) => members[0].map.set(key, 1))
+    await add()
+    await net.advance(1)
+    net.cutPower(members[0].node)
+    await net.advance(1)
+    await all((key) => members[1].map.set(key, 2))
+    expect(await net.settle(valuesOn(members[1]))).toEqual(new Set([2]))
+  })
+
+  it.each([
+    [2, 1],
+    [1, 2],
+  ])('survive a deploy from %i to %i backups', async (from, to) => {
+    const { net, members, add, all } = await start(3, { backups: from })
+    let newest = members[0]
+    for (const [i, { node }] of [...members].entries()) {
+      const { map } = newest
+      await all((key) => map.set(key, i))
+      newest = await add({ backups: to })
+      await net.settle(newest.map.ready())
+      expect(await net.settle(node.leave())).toEqual({ unconfirmed: [] })
+      expect(await net.settle(valuesOn(newest))).toEqual(new Set([i]))
+    }
+  })
+
+  it.each([
+    ['pause', 'deletes the keys'],
+    ['pause', 'crashes'],
+    ['partition', 'leaves'],
+  ])('are not served by a member that returns from a %s, if meanwhile another one %s', async (fault, then) => {
+    const { net, members, all } = await start(5, QUORUM)
+    const [away, next, client] = members
+    await all((key) => client.map.set(key, 100))
+    if (fault === 'pause') net.pause(away.node)
+    else net.partition([away.node], nodesOf(members.slice(1)))
+    await net.advance(10_000)
+    await all((key) => (then === 'deletes the keys' ? next.map.delete(key) : next.map.set(key, 30)))
+    if (then === 'crashes') net.crash(next.node)
+    if (then === 'leaves') await net.settle(next.node.leave())
+    await net.advance(3000)
+    if (fault === 'pause') net.resume(away.node)
+    else net.heal()
+    await net.advance(30_000)
+    for (const member of [away, client])
+      expect(await net.settle(valuesOn(member))).toEqual(new Set([then === 'deletes the keys' ? undefined : 30]))
+  })
+
+  it('survive an outage in which no member has a majority', async () => {
+    const { net, members, all } = await start(3, QUORUM)
+    const [a, b, c] = members
+    await all((key) => a.map.set(key, 1))
+    net.partition([a.node], [b.node, c.node])
+    net.partition([b.node], [c.node])
+    await net.advance(6000)
+    net.heal()
+    await net.advance(30_000)
+    expect(await net.settle(valuesOn(a))).toEqual(new Set([1]))
+  })
+
+  it('ignore a request that has waited in a socket while its owner was paused', async () => {
+    const { net, members, all } = await start(3)
+    const [a, b] = members
+    const send = vi.spyOn(Connections.prototype, 'send')
+    await all((key) => b.map.set(key, 'old'))
+    const connections = send.mock.contexts[0] as Connections
+    const delayed = send.mock.calls.filter(([member]) => member === a.node.name)
+    net.block(a.node, 9000)
+    await net.advance(8000)
+    await all((key) => b.map.set(key, 'new'))
+    await net.advance(5000)
+    const onReply = vi.fn()
+    for (const [member, request] of delayed) connections.send(member, request, false, { onReply })
+    await net.advance(1000)
+    expect([onReply.mock.calls.length > 0, await net.settle(valuesOn(b))]).toEqual([true, new Set(['new'])])
+  })
+})
+
 describe('a faulty member of a sharded map', () => {
   // regression: one-members-clock-stops-a-map-for-good
   it('does no lasting harm with a clock in the year 2096', async () => {
@@ -389,12 +482,12 @@ describe('a faulty member of a sharded map', () => {
     const receiver = onBatch.mock.contexts[last] as Replication
     const records = new ByteWriter()
     for (const shard of KEYS.map(shardOf))
-      if (receiver.primary.availabilityOf(shard) === 'foreign') writeRecord(records, { type: 'drop', shard }, 0)
+      if (receiver.availabilityOf(shard) === 'foreign') writeRecord(records, { type: 'drop', shard }, 0)
     records.byte(99)
     const header = { ...batch.header, sequence: batch.header.sequence + 1 }
-    receiver.onBatch(peer, { ...batch, tag: RING_TAGS.batch, header, records: records.toBytes() })
+    receiver.onBatch(peer, { ...batch, header, records: records.toBytes() })
     await net.advance(100)
-    expect(receiver.table.keys).toBe(KEYS.length)
+    expect(receiver.local.keys).toBe(KEYS.length)
     expect(members.map(({ node }) => node.stats().dropped['ERR_OUT_OF_RANGE'])).toContain(1)
   })
 })

@@ -4,7 +4,7 @@ import { KEYS, type Member, start } from '../../../../../test/features/sharded-m
 import { useOneHost } from '../../../../../test/support/one-host.ts'
 import { sample } from '../../../../../test/support/size.ts'
 import { virtualNetwork } from '../../testing/index.ts'
-import { Link } from '../ring/protocol/replication/link.ts'
+import { Link } from './protocol/link.ts'
 import { shardedMap } from './index.ts'
 
 const statsOf = ({ node }: Member) => (node.stats() as unknown as { rings: [Record<string, number>] }).rings[0]

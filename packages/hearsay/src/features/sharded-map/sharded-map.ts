@@ -13,28 +13,23 @@ import {
   SIGNAL,
 } from 'hearsay-common'
 import type { ReadyCheck, WaitOptions } from 'hearsay-common/io'
+import { SHARD_COUNT, shardOf } from '../../core/placement.ts'
 import type { LeaveOptions, UnconfirmedState } from '../../node/leave.ts'
+import { graceOf } from '../../node/startup/protocol/startup.ts'
 import { encodeValue } from '../../plugin-api/codec.ts'
 import type { Context } from '../../plugin-api/context.ts'
 import { Handle } from '../../plugin-api/handle.ts'
-import {
-  checkKey,
-  DEFAULT_TIMEOUT_MS,
-  emptyRing,
-  MAX_COPIED_BYTES,
-  type OpenRing,
-  SHARD_COUNT,
-  shardOf,
-  tooLarge,
-  writerFor,
-} from '../ring/index.ts'
+import { checkKey, DEFAULT_TIMEOUT_MS, emptyRing, writerFor } from '../ring/index.ts'
 import { RemoteError, type RequestOptions } from '../rpc/index.ts'
 import type { ShardedMap, ShardedMapEntry, ShardedMapEvents, ShardedMapSetOptions } from './api.ts'
 import { type CallOptions, MAX_TIMEOUT_MS, MapClient } from './client.ts'
 import type { Connections } from './connections.ts'
 import { readSum, type Sum } from './count.ts'
 import { type CountLimits, Counters } from './counters.ts'
+import type { Holder } from './holder.ts'
 import type { MapService } from './map-service.ts'
+import { tooLarge } from './memory.ts'
+import { MAX_COPIED_BYTES } from './protocol/shard-copy.ts'
 import {
   CONDITIONS,
   isYes,
@@ -72,22 +67,22 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
   /** @internal */
   readonly service: MapService
   /** @internal */
-  readonly ring: OpenRing
+  readonly holder: Holder
   readonly #client: MapClient
   readonly #counters: Counters
 
-  constructor(context: Context, ring: OpenRing, service: MapService, connections: Connections, signal?: AbortSignal) {
+  constructor(context: Context, holder: Holder, service: MapService, connections: Connections, signal?: AbortSignal) {
     super(context, 'sharded map', service.name, signal)
-    this.ring = ring
+    this.holder = holder
     this.service = service
-    this.#client = new MapClient(ring, service, connections)
-    this.#counters = new Counters(ring, this.#client, service)
-    ring.on('loss', (loss) => this.dispatch('loss', loss))
+    this.#client = new MapClient(holder, service, connections, graceOf(context.settings.swim))
+    this.#counters = new Counters(holder, this.#client, service)
+    holder.on('loss', (loss) => this.dispatch('loss', loss))
   }
 
   /** Read by `createProbes()`. */
   get requiresQuorum(): boolean {
-    return this.ring.requiresQuorum
+    return this.holder.requiresQuorum
   }
 
   get(key: string, options: RequestOptions = NO_OPTIONS): Promise<T | undefined> {
@@ -161,24 +156,24 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
   /** @internal Waits for some work, but resolves after a time even if the work goes on. */
   waitAtMost(ms: number, work: Promise<unknown>): Promise<void> {
     return new Promise((resolve, reject) => {
-      const cancel = this.ring.context.host.schedule(ms, resolve)
+      const cancel = this.holder.context.host.schedule(ms, resolve)
       void work.then(() => resolve(), reject).finally(cancel)
     })
   }
 
   /** @internal Emits a warning on the node. */
   warn(code: HearsayErrorCode, message: string): void {
-    this.ring.context.warn(code, message)
+    this.holder.context.warn(code, message)
   }
 
   /** @internal A monotonic time in milliseconds, which is virtual in a simulation. */
   now(): number {
-    return this.ring.context.host.elapsed()
+    return this.holder.context.host.elapsed()
   }
 
   /** @internal Whether a key that is absent may be on a member that is away. */
   get mayLackKeys(): boolean {
-    return this.ring.backups?.replication.mayBeSplit === true
+    return this.holder.shards.mayBeSplit
   }
 
   /** @internal Throws if this node knows that it is cut off. */
@@ -216,7 +211,7 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
 
   /** @internal Call it before deleting all keys with a prefix. It keeps a server that is still stopped from bringing them back. */
   async markCleared(options: RequestOptions, prefix = ''): Promise<void> {
-    if (this.service.archive !== undefined) await this.#scan(SCANS.markCleared, 0, options, prefix)
+    if (this.holder.options.folder !== undefined) await this.#scan(SCANS.markCleared, 0, options, prefix)
   }
 
   async clear(options: RequestOptions = {}): Promise<void> {
@@ -226,16 +221,16 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
 
   protected override readyCheck(): ReadyCheck {
     return {
-      catchUp: (signal) => this.ring.ready({ signal, timeoutMs: Infinity }),
-      describeWait: () => this.ring.describeWait(),
+      catchUp: (signal) => this.holder.ready({ signal, timeoutMs: Infinity }),
+      describeWait: () => this.holder.describeWait(),
     }
   }
 
   protected override async release(options: LeaveOptions): Promise<UnconfirmedState[]> {
-    const ring = this.ring
-    const [keys] = ring.isClosed ? [] : await Promise.all([ring.handOver(options), this.flush(options)])
-    const unconfirmed = keys === undefined ? [] : await ring.conclude(keys, options)
-    ring.stop()
+    const { holder } = this
+    const [keys] = holder.isClosed ? [] : await Promise.all([holder.handOver(options), this.flush(options)])
+    const unconfirmed = keys === undefined ? [] : await holder.conclude(keys, options)
+    holder.stop()
     return unconfirmed
   }
 
@@ -274,7 +269,7 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
 
   /** Asks all owners for one page, until their answers come from the same view of the ring. */
   async #scan(kind: number, from: number, options: RequestOptions, prefix?: string): Promise<Page> {
-    const { context } = this.ring
+    const { context } = this.holder
     const { host, ownership, settings, call } = context
     const { signal, timeoutMs = DEFAULT_TIMEOUT_MS } = checkOptions(options, WAIT)
     const deadline = host.now() + timeoutMs
@@ -296,7 +291,7 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
       if (candidates.length === 0 && ownership.isReady) throw emptyRing(context)
       const page = isInOrder ? combine(await Promise.all(candidates.map(({ name }) => ask(name)))) : undefined
       if (page !== undefined) return page
-      await this.ring.nextChange({ signal, timeoutMs: SCAN_RETRY_MS })
+      await this.holder.nextChange({ signal, timeoutMs: SCAN_RETRY_MS })
       if (signal?.aborted === true)
         throw new HearsayError('ERR_ABORTED', 'the operation was aborted', { cause: signal.reason })
     } while (host.now() < deadline)

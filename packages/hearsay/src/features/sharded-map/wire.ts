@@ -1,8 +1,8 @@
 import { ByteReader, type ByteWriter, HearsayError, type HearsayErrorCode } from 'hearsay-common'
-import { MAX_COPIED_BYTES, writerFor } from '../ring/index.ts'
+import { writerFor } from '../ring/index.ts'
+import type { Reply } from './protocol/requests.ts'
+import { MAX_COPIED_BYTES } from './protocol/shard-copy.ts'
 
-/** The ring of a map has the map's name after this prefix. */
-export const RING_PREFIX = 'map:'
 /** The rpc method that asks an owner for one page of its shards. */
 export const SCAN_METHOD = 'hearsay.map.scan'
 /** The rpc method with which an operator reads or deletes a key, from a node that has no maps. */
@@ -92,13 +92,6 @@ export interface Batch {
   readonly operations: readonly Operation[]
   /** Whether an earlier attempt may have run. */
   readonly isRetry: boolean
-}
-
-/** The answer to a request. The body is a read's response, the outcomes of a write's operations, or a failure's error. */
-export interface Reply {
-  /** One of {@link STATUSES}. */
-  readonly status: number
-  readonly body: Uint8Array
 }
 
 /** The reply to a request that this member cannot serve at the moment. */

@@ -248,8 +248,6 @@ function isPort(port: number): boolean {
 
 function checkArguments<Request>(ring: KeyOwners | undefined, options: ForwardOptions<Request>): void {
   if (typeof ring?.acquire !== 'function') throw badOption('the first argument must be the result of node.ring()')
-  if (((ring as Partial<OpenRing>).context?.settings.backups ?? 0) > 0)
-    throw badOption('a response would be sent before the backups have its change: use ring.request(), or a sharded map')
   checkOptions(options, {
     key: 'function',
     port: ['number', 'string'],

@@ -13,7 +13,7 @@ interface Request {
 }
 
 /**
- * The last view of each ring with backups, which every voter keeps whether or not it has the ring open. The records travel
+ * The last view of each sharded map, which every voter keeps whether or not it has the map open. The records travel
  * with the leases, so a majority's grants return them, and a new configuration inherits them.
  */
 export class ViewRecords implements ViewRegister {

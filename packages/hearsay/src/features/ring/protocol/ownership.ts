@@ -1,11 +1,17 @@
 import { avalanche, type BoundedMap } from 'hearsay-common'
 import type { Env, PeerId, TimerId } from '../../../core/env.ts'
 import { invariant } from '../../../core/invariant.ts'
-import type { MemberLocation, Peers, QuorumLease } from '../../../core/ports.ts'
-import { type Candidate, candidate, outranks, Placement, SHARD_COUNT } from './placement.ts'
+import type { MemberLocation, Peers, QuorumLease, RingPeer, ShardOwnership } from '../../../core/ports.ts'
 import {
+  type Candidate,
+  candidate,
   MAX_CLAIMS,
   MAX_WEIGHT,
+  outranks,
+  Placement,
+  SHARD_COUNT,
+} from '../../../core/placement.ts'
+import {
   type MemberVersion,
   RING_TAGS,
   RING_TIMERS,
@@ -67,11 +73,8 @@ class Peer {
   /** The version of the peer's last status, or 0 until the peer has answered. */
   version = 0
   versionAt = 0
-  hasBackups = false
   /** Until when a weight of 0 may only mean that the peer, which is new or has returned, has no quorum yet. */
   expectedUntil = 0
-  /** Whether the peer has asked for keys, although only one of it and this node has backups. */
-  isMismatched = false
   seen = 0
   /** The member versions that the peer has reported but this node has not seen yet. */
   missing: readonly MemberVersion[] = []
@@ -119,13 +122,12 @@ interface History {
  * Decides which shards of one ring this node may serve. Owning a shard is not enough: every peer must first confirm
  * that it has no work or state left for the shard. See README.md.
  */
-export class Ownership {
+export class Ownership implements ShardOwnership {
   readonly ring: string
   /** The number of calls of {@link reset}. */
   resets = 0
   hasJoined = false
-  /** Follows each change within the same step. Set it before the first status is sent, if the ring has backups. */
-  replication: { onProgress(): void } | undefined
+  onChange: (() => void) | undefined
   readonly #context: RingContext
   readonly #timerKey: number
   readonly #timeoutMs: number
@@ -149,7 +151,6 @@ export class Ownership {
   #placement: Placement | undefined
   #isOpen = true
   #isConfirmed = false
-  #hasOwnedKeys = false
   /** The peers that still hold some of this node's shards. */
   #holders: readonly Peer[] = []
   /**
@@ -190,32 +191,11 @@ export class Ownership {
     return (this.#placement ??= new Placement([this.#self, ...this.#rivals()]))
   }
 
-  /** The version of this node's weight and claims. */
-  get version(): number {
-    return this.#version
-  }
-
   /** The other members that have the ring open. */
-  get members(): (MemberVersion & { readonly candidate: Candidate })[] {
-    const open = [...this.#peers.values()].filter(({ candidate: rival }) => rival !== undefined)
-    return open.map(({ instance, version, candidate: rival }) => ({ instance, version, candidate: rival as Candidate }))
-  }
-
-  /** Those of the {@link members} that have backups. */
-  get replicas(): (Ownership['members'][number] & { readonly peer: PeerId })[] {
-    return [...this.#peers.values()].flatMap(({ id: peer, instance, version, candidate: rival, hasBackups }) =>
-      rival !== undefined && hasBackups ? { peer, instance, version, candidate: rival } : [],
+  get members(): (RingPeer & MemberVersion)[] {
+    return [...this.#peers.values()].flatMap(({ id: peer, instance, version, candidate: rival }) =>
+      rival === undefined ? [] : { peer, instance, version, candidate: rival },
     )
-  }
-
-  /** The names of the members that move their state in the other way. The kind that came first keeps all keys. */
-  get mismatched(): string[] {
-    return [...this.#peers.values()].flatMap((peer) => (peer.isMismatched ? (peer.candidate?.name ?? []) : []))
-  }
-
-  /** Whether this node must own no keys, because {@link mismatched} members were there first. */
-  get isRefused(): boolean {
-    return !this.#hasOwnedKeys && this.mismatched.length > 0
   }
 
   /** True if this node knows all ring members, and they have all confirmed its current weight and claims. */
@@ -293,17 +273,23 @@ export class Ownership {
     return this.#holders.find(({ held }) => held.has(shard))?.candidate?.name
   }
 
-  /** Returns whether a peer has yet to hand a shard over to this node. */
-  isHeld(shard: number): boolean {
-    return this.#holders.some(({ held }) => held.has(shard))
+  digest(ownInstance: number): number {
+    return digestOf([...this.members, { instance: ownInstance, version: this.#version }])
   }
 
-  /** Returns whether an instance has gone without leaving. */
+  checkConnection(peer: PeerId): void {
+    this.#context.reachability.check(peer)
+  }
+
+  /** Returns whether this node has seen an instance go. Its record of that name is then of this instance or a later one. */
+  hasSeenGo(instance: number): boolean {
+    return this.#context.gone.has(instance)
+  }
+
   hasFailed(instance: number): boolean {
     return this.#context.gone.has(instance) && !this.#context.left.has(instance) && !this.#byInstance.has(instance)
   }
 
-  /** Returns whether an instance is a peer, and has said since the last reset whether it has the ring open. */
   hasAnswered(instance: number): boolean {
     return (this.#byInstance.get(instance)?.seen ?? 0) >= this.#firstVersion
   }
@@ -321,7 +307,7 @@ export class Ownership {
 
   /** Returns whether this node may serve a shard now. */
   serves(shard: number): boolean {
-    if (!this.isOwner(shard) || this.isHeld(shard)) return false
+    if (!this.isOwner(shard) || this.#holders.some(({ held }) => held.has(shard))) return false
     if (!this.isInTerm) return false
     if (this.#isConfirmed) return true
     if (this.#history === undefined || this.#history.held.some((held) => held.has(shard))) return false
@@ -435,7 +421,6 @@ export class Ownership {
       const status = {
         ...closedStatus(this.ring, this.#version, confirms ? peer.version : 0),
         isOpen: this.#isOpen,
-        hasBackups: this.replication !== undefined,
         weight: this.#self.weight,
         claims: [...this.#self.claims].map(([shard, generation]) => ({ shard, generation })),
         held: heldForPeer,
@@ -496,12 +481,7 @@ export class Ownership {
     if (isNew) {
       peer.version = status.version
       peer.versionAt = now
-      peer.hasBackups = status.hasBackups
-      const differs = status.isOpen && status.hasBackups !== (this.replication !== undefined)
-      const isIgnored = differs && (this.replication !== undefined || this.#hasOwnedKeys) // a mere caller follows any owner
-      const weight = isIgnored ? 0 : status.weight
-      peer.isMismatched = differs && (peer.isMismatched || status.weight > 0)
-      this.#setCandidate(peer, status.isOpen ? this.#candidateOf(from, { ...status, weight }) : undefined)
+      this.#setCandidate(peer, status.isOpen ? this.#candidateOf(from, status) : undefined)
       this.unclaim((shard) => !this.isOwner(shard))
     }
     this.#review()
@@ -602,8 +582,7 @@ export class Ownership {
       if (successors.missing.length === 0) this.#successors.delete(id)
     }
     const isExclusive = this.#lease === undefined || (this.#lease.knowsAllHolders && this.isInTerm)
-    this.#isConfirmed =
-      this.hasJoined && this.#successors.size === 0 && ((isExclusive && !this.isRefused) || this.#self.weight === 0)
+    this.#isConfirmed = this.hasJoined && this.#successors.size === 0 && (isExclusive || this.#self.weight === 0)
     for (const peer of this.#peers.values()) {
       if (peer.missing.length > 0) peer.missing = peer.missing.filter((member) => !this.#knows(member))
       const oldest = peer.candidate === undefined ? this.#firstVersion : this.#version
@@ -622,11 +601,10 @@ export class Ownership {
       }
     }
     this.#holders = holders
-    this.#hasOwnedKeys ||= this.#isConfirmed && this.#self.weight > 0
     if (this.#isConfirmed)
       this.#history = { own: [this.#self], rivals: this.#rivals(), held: holders.map(({ held }) => held) }
     this.#scheduleNext()
-    this.replication?.onProgress()
+    this.onChange?.()
     env.emit({ type: 'progress', ring: this.ring })
   }
 
@@ -658,7 +636,7 @@ function isListed(peer: Peer): boolean {
 }
 
 /** Returns a 48-bit digest of some members' versions. It does not depend on their order. */
-export function digestOf(members: readonly MemberVersion[]): number {
+function digestOf(members: readonly MemberVersion[]): number {
   return members.reduce((sum, member) => (sum + hashOf(member)) % DIGEST_RANGE, 0)
 }
 
@@ -672,5 +650,5 @@ function hashOf({ instance, version }: MemberVersion): number {
 /** Returns the status to report for a ring that is not open on this member. */
 export function closedStatus(ring: string, version: number, seen: number): RingStatus {
   const nothing = { weight: 0, claims: [], held: [], members: [], digest: 0, left: [], wantsReply: false }
-  return { tag: RING_TAGS.status, ring, isOpen: false, hasBackups: false, version, seen, ...nothing }
+  return { tag: RING_TAGS.status, ring, isOpen: false, version, seen, ...nothing }
 }

@@ -1,25 +1,16 @@
 import type { PeerId } from '../../../core/env.ts'
-import { BYTES, FLAG, FLOAT, list, record, repeatedText, TEXT, UINT } from '../../../core/fields.ts'
+import { FLAG, FLOAT, list, record, TEXT, UINT } from '../../../core/fields.ts'
 import type { Protocol } from '../../../core/protocol.ts'
-import { SHARD_COUNT } from './placement.ts'
+import { MAX_CLAIMS, SHARD_COUNT } from '../../../core/placement.ts'
 
-/** The highest weight of a member. */
-export const MAX_WEIGHT = 1_000_000
-/** The maximum number of shards that can be moved to one member. */
-export const MAX_CLAIMS = 1024
 /** The maximum number of departed instances in a status message. */
 export const MAX_LEFT = 32
 const MAX_MEMBERS = 65_535
 
 /** The tags of the ring messages. */
-export const RING_TAGS = { status: 0, load: 1, batch: 2, ping: 3, pong: 4, unreachable: 5 } as const
+export const RING_TAGS = { status: 0, load: 1, ping: 2, pong: 3, unreachable: 4 } as const
 /** The kinds of the ring layer's timers. */
-export const RING_TIMERS = { status: 0, ping: 1, tick: 2, step: 3, sweep: 4 } as const
-/**
- * A `probe` asks for an answer. The answer is `resend` if batches before the probe are missing. No response waits for the
- * acknowledgment of a `lazy` batch.
- */
-export const BATCH_KINDS = { plain: 0, probe: 1, resend: 2, lazy: 3 } as const
+export const RING_TIMERS = { status: 0, ping: 1 } as const
 
 /** The version of one member's weight and claims. */
 export interface MemberVersion {
@@ -40,8 +31,6 @@ export interface RingStatus {
   readonly tag: typeof RING_TAGS.status
   readonly ring: string
   readonly isOpen: boolean
-  /** Whether the sender replicates its state, instead of handing it over. */
-  readonly hasBackups: boolean
   /** Increases when the sender opens a ring, or when the sender's weight or shard claims change. */
   readonly version: number
   readonly weight: number
@@ -71,42 +60,13 @@ export interface RingLoad {
   readonly load: number
 }
 
-/** The position of a batch on its link. */
-export interface BatchHeader {
-  /** The ids of the link's ends. `to` is 0 until the sender knows it. */
-  readonly from: number
-  readonly to: number
-  /** One of {@link BATCH_KINDS}. */
-  readonly kind: number
-  /** The number of this batch, or 0 if it has no records. In a probe, the number of the last batch sent. */
-  readonly sequence: number
-  /** The last batch that the sender has applied. */
-  readonly received: number
-  /** The sender's writes in the batches up to this one are on all of their holders. */
-  readonly committed: number
-}
-
-/** Carries the records of replication. */
-export interface RingBatch {
-  readonly tag: typeof RING_TAGS.batch
-  readonly ring: string
-  readonly header: BatchHeader
-  /** The ring's clock, in microseconds. */
-  readonly time: number
-  /** Whether the sender has reached its limit on memory. */
-  readonly isFull: boolean
-  /** For how long deletions must leave tombstones. */
-  readonly tombstoneMinutes: number
-  readonly records: Uint8Array
-}
-
 /** `ping` and `pong` test a connection. `unreachable` is a datagram which says that the test is failing. */
 interface RingPing {
   readonly tag: (typeof RING_TAGS)['ping' | 'pong' | 'unreachable']
 }
 
 /** A message of the ring protocol. */
-export type RingMessage = RingStatus | RingLoad | RingBatch | RingPing
+export type RingMessage = RingStatus | RingLoad | RingPing
 
 /** The events of the ring layer. */
 export type RingEvent = { readonly ring: string } & RingChange
@@ -124,18 +84,6 @@ type RingChange =
    */
   | { readonly type: 'timeout'; readonly peer: PeerId }
   | { readonly type: 'load'; readonly member: string; readonly load: number }
-  /** Replication has work to do: call its `flush` when the current callback has ended. */
-  | { readonly type: 'send-due' }
-  /** A shard may have become available, or the ring has settled. */
-  | { readonly type: 'replicated' }
-  /** This node has taken over all shards that no handler holds. */
-  | { readonly type: 'restored' }
-  /** Asks whether the members that replication awaits have exited. */
-  | { readonly type: 'awaiting' }
-  /** A member that has copies is gone without leaving. */
-  | { readonly type: 'failed'; readonly name: string; readonly instance: number }
-  /** Some keys were only on these members, which are gone. */
-  | { readonly type: 'loss'; readonly members: readonly string[] }
   /** A message was dropped, because a field is out of range. */
   | { readonly type: 'rejected' }
 
@@ -145,13 +93,12 @@ export const RING_PROTOCOL: Protocol<RingMessage, RingEvent> = {
   id: 37,
   bypassesQuarantine: true,
   excludesVisitors: true,
-  version: 3,
+  version: 4,
   tags: RING_TAGS,
   codecs: {
     [RING_TAGS.status]: record({
       ring: TEXT,
       isOpen: FLAG,
-      hasBackups: FLAG,
       version: UINT,
       weight: FLOAT,
       claims: list(record({ shard: UINT, generation: UINT }), MAX_CLAIMS),
@@ -163,18 +110,10 @@ export const RING_PROTOCOL: Protocol<RingMessage, RingEvent> = {
       wantsReply: FLAG,
     }),
     [RING_TAGS.load]: record({ ring: TEXT, load: FLOAT }),
-    [RING_TAGS.batch]: record({
-      ring: repeatedText(),
-      header: record({ from: UINT, to: UINT, kind: UINT, sequence: UINT, received: UINT, committed: UINT }),
-      time: UINT,
-      isFull: FLAG,
-      tombstoneMinutes: UINT,
-      records: BYTES,
-    }),
     [RING_TAGS.ping]: record({}),
     [RING_TAGS.pong]: record({}),
     [RING_TAGS.unreachable]: record({}),
   },
   maxMessageBytes: 16 * 1024 * 1024,
-  trafficClass: ({ tag }) => (tag === RING_TAGS.batch ? 'messages' : 'control'),
+  trafficClass: () => 'control',
 }

@@ -6,8 +6,8 @@ const PING_MS = 1000
 const MIN_TIMEOUT_MS = 15_000
 
 /**
- * Finds the members that answer the failure detector's datagrams, but that no connection reaches. They can store no backup,
- * so the rings must go on without them, as in a partition.
+ * Finds the members that answer the failure detector's datagrams, but that no connection reaches. A map cannot store
+ * a backup on such a member, so the rings must go on without it, as in a partition.
  */
 export class Reachability {
   readonly #env: Env<RingMessage>

@@ -6,13 +6,12 @@ import type { MemberGoneEvent, MemberJoinedEvent, QuorumLease } from '../../../c
 import { closedStatus, Ownership, type RingContext, type RingPeers } from './ownership.ts'
 import { MAX_LEFT, RING_TAGS, RING_TIMERS, type RingEvent, type RingMessage } from './protocol.ts'
 import { Reachability } from './reachability.ts'
-import { Replication, type ReplicationOwner } from './replication/replication.ts'
 
 const MAX_GONE_INSTANCES = 1024
 
 /**
- * Runs one {@link Ownership} per open ring, and one {@link Replication} if it has backups. A closed ring keeps its
- * `Ownership` until the peers know that the ring has closed.
+ * Runs one {@link Ownership} per open ring. A closed ring keeps its `Ownership` until the peers know that the ring has
+ * closed.
  */
 export class RingLayer implements Layer<RingMessage> {
   readonly eventTypes: readonly string[] = ['member-joined', 'member-gone', 'lag']
@@ -20,7 +19,6 @@ export class RingLayer implements Layer<RingMessage> {
   readonly #maxPauseMs: () => number
   readonly #byName = new Map<string, Ownership>()
   readonly #byTimerKey = new Map<number, Ownership>()
-  readonly #replications = new Map<string, { readonly replication: Replication; readonly timerKey: number }>()
   readonly #onReachable: (peer: PeerId, isReachable: boolean) => void
   readonly #instances = new Map<PeerId, number>()
   #version = 1
@@ -58,21 +56,7 @@ export class RingLayer implements Layer<RingMessage> {
     return ownership
   }
 
-  /** Gives backups to a ring that has just been opened. */
-  replicate(ownership: Ownership, owner: ReplicationOwner): Replication {
-    const timerKey = ++this.#lastTimerKey
-    const replication = new Replication(this.#context, ownership, timerKey, owner)
-    this.#replications.set(ownership.ring, { replication, timerKey })
-    return (ownership.replication = replication)
-  }
-
-  /** Returns whether this node has seen an instance go. Its record of that name is then of this instance or a later one. */
-  hasSeenGo(instance: number): boolean {
-    return this.#context.gone.has(instance)
-  }
-
   close(name: string): void {
-    this.#replications.delete(name)
     this.#byName.get(name)?.close()
   }
 
@@ -93,7 +77,6 @@ export class RingLayer implements Layer<RingMessage> {
       return
     }
     const { ring } = message
-    if (message.tag === RING_TAGS.batch) return this.#replications.get(ring)?.replication.onBatch(from, message)
     const ownership = this.#byName.get(ring)
     if (message.tag === RING_TAGS.load) {
       const { load } = message
@@ -106,7 +89,6 @@ export class RingLayer implements Layer<RingMessage> {
 
   onTimer(kind: number, key: number): void {
     if (kind === RING_TIMERS.ping) return this.#context.reachability.onTimer()
-    for (const { replication, timerKey } of this.#replications.values()) if (timerKey === key) replication.onTimer(kind)
     const ownership = this.#byTimerKey.get(key)
     ownership?.onTimer()
     if (ownership?.isFinished === true) this.#forget(ownership.ring)

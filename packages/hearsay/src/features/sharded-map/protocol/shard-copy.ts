@@ -117,7 +117,7 @@ export interface Change extends Stamp {
 }
 
 /** Chooses or builds the entry of a key that two copies have changed independently. */
-export type Resolve = (key: string, ours: Entry, theirs: Entry) => Entry
+export type Resolve = (ours: Entry, theirs: Entry) => Entry
 
 /**
  * A member's copy of one shard. A version vector records which changes it has seen, so a key that it lacks was deleted if
@@ -188,7 +188,7 @@ export class ShardCopy implements Stamp {
     for (const [key, ours] of this.entries) {
       const theirs = other.get(key)
       if (!other.covers(ours))
-        copy.#set(key, theirs === undefined || this.covers(theirs) ? ours : resolve(key, ours, theirs))
+        copy.#set(key, theirs === undefined || this.covers(theirs) ? ours : resolve(ours, theirs))
       else if (theirs !== undefined) copy.#set(key, theirs)
     }
     for (const [key, theirs] of other.entries)
@@ -350,7 +350,7 @@ function writeValue(into: ByteWriter, entry: Entry | undefined, now: number): vo
 }
 
 function readValue(from: ByteReader, dot: Dot, now: number): Entry | undefined {
-  const kind = from.integer('the length of a value', 0, MAX_COPIED_BYTES + 4)
+  const kind = from.integer('the length of a value', 0, MAX_COPIED_BYTES + 3)
   if (kind === 0) return undefined
   const ttl = from.integer('a TTL')
   const value = kind > 2 ? from.raw('a value', kind - 3) : kind === 2 ? null : undefined

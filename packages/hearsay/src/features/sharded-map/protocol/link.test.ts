@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import type { PeerId } from '../../../../core/env.ts'
-import type { BatchHeader } from '../protocol.ts'
+import type { PeerId } from '../../../core/env.ts'
+import type { BatchHeader } from './protocol.ts'
 import { Link, type LinkOwner } from './link.ts'
 import { type LinkRecord, readRecords } from './records.ts'
 

@@ -1,10 +1,9 @@
-import type { Env, PeerId, TimerId } from '../../core/env.ts'
-import type { RuntimeEvent } from '../../core/event.ts'
-import { BYTES, list, record, repeatedText, TEXT, UINT } from '../../core/fields.ts'
-import type { Layer } from '../../core/layer.ts'
-import type { Protocol } from '../../core/protocol.ts'
-import { PACKED_TRACE_CONTEXT } from '../../core/trace-context.ts'
-import type { Reply } from './wire.ts'
+import type { Env, PeerId, TimerId } from '../../../core/env.ts'
+import type { RuntimeEvent } from '../../../core/event.ts'
+import { BYTES, list, record, repeatedText, TEXT, UINT } from '../../../core/fields.ts'
+import type { Layer } from '../../../core/layer.ts'
+import type { Protocol } from '../../../core/protocol.ts'
+import { PACKED_TRACE_CONTEXT } from '../../../core/trace-context.ts'
 
 /** The most requests, and the most replies, in one message. */
 export const MAX_ITEMS = 256
@@ -19,6 +18,13 @@ export interface KeyRequest {
   /** Empty unless the request is traced. */
   readonly trace: string
   readonly batch: Uint8Array
+}
+
+/** The answer to a request. The body is a read's response, the outcomes of a write's operations, or a failure's error. */
+export interface Reply {
+  /** One of the `STATUSES` in `wire.ts`. */
+  readonly status: number
+  readonly body: Uint8Array
 }
 
 /** All that one member has had for another during one callback. */

@@ -1,6 +1,6 @@
 import { ByteWriter, Fifo, Slab } from 'hearsay-common'
-import type { PeerId } from '../../../../core/env.ts'
-import { BATCH_KINDS, type BatchHeader } from '../protocol.ts'
+import type { PeerId } from '../../../core/env.ts'
+import { BATCH_KINDS, type BatchHeader } from './protocol.ts'
 import { type LinkRecord, type Offer, type Phase, type Proposal, writeRecord } from './records.ts'
 import { TUNING } from './work.ts'
 
@@ -12,7 +12,6 @@ export interface Participant extends Proposal {
   readonly link: Link
   /** Its copies of this node's shards. */
   readonly offers: Map<number, Offer>
-  readonly held: Set<number>
   /** The last phase in which it has done its part. */
   done: Phase
 }

@@ -1,6 +1,6 @@
 import { ByteReader, type ByteWriter } from 'hearsay-common'
-import type { Ballot } from '../../../../core/ports.ts'
-import { SHARD_COUNT } from '../placement.ts'
+import type { Ballot } from '../../../core/ports.ts'
+import { SHARD_COUNT } from '../../../core/placement.ts'
 import { History } from './history.ts'
 import {
   type Change,
@@ -44,13 +44,13 @@ export type LinkRecord =
   /** The sender has a copy of the receiver's shard. */
   | { readonly type: 'offer'; readonly shard: number; readonly offer: Offer }
   | ({ readonly type: 'slot' } & SlotState)
-  /** `held`: a handler on the sender may still write to the shard. `drop`: the receiver's copy is no longer needed. */
-  | { readonly type: 'held' | 'fetch' | 'drop'; readonly shard: number }
+  /** `fetch` asks for the receiver's copy. `drop` says that the receiver's copy is no longer needed. */
+  | { readonly type: 'fetch' | 'drop'; readonly shard: number }
   /** `fetched` answers a `fetch`, and `copy` replaces the receiver's copy. */
   | { readonly type: 'fetched' | 'copy'; readonly shard: number; readonly copy: ShardCopy }
   | { readonly type: 'change'; readonly shard: number; readonly base: Dot; readonly change: Change }
 
-const TYPES = ['proposal', 'done', 'offer', 'slot', 'held', 'fetch', 'drop', 'fetched', 'copy', 'change'] as const
+const TYPES = ['proposal', 'done', 'offer', 'slot', 'fetch', 'drop', 'fetched', 'copy', 'change'] as const
 /** No record starts later in a batch, which bounds their number. */
 const MAX_OFFSET = TUNING.batchBytes
 

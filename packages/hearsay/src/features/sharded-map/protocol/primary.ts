@@ -1,5 +1,5 @@
-import { invariant } from '../../../../core/invariant.ts'
-import type { Placement } from '../placement.ts'
+import { invariant } from '../../../core/invariant.ts'
+import type { Placement } from '../../../core/placement.ts'
 import type { Outages } from './history.ts'
 import type { Link, Participant, WriteMode } from './link.ts'
 import {
@@ -20,11 +20,10 @@ import { TUNING, until, type Work } from './work.ts'
  * The availability of a shard on this node.
  *
  * - `foreign`: another member owns it, or did so after the last takeover.
- * - `held`: a handler on the previous owner is still working on it.
  * - `collected`: all members have offered their copies, and {@link Primary.prepare} must compare them.
  * - `fetching`, `unavailable`, `serving`: see {@link Shard.state}.
  */
-export type Availability = 'foreign' | 'held' | 'collected' | 'fetching' | 'unavailable' | 'serving'
+export type Availability = 'foreign' | 'collected' | 'fetching' | 'unavailable' | 'serving'
 
 /** The services that a {@link Primary} needs from its ring. */
 export interface PrimaryOwner {
@@ -35,7 +34,7 @@ export interface PrimaryOwner {
   /** Returns the ring's clock, in microseconds. */
   time(): number
   /** Chooses or builds the entry of a key that was changed on both sides of a partition. */
-  resolve(key: string, dot: Dot, ours: Entry, theirs: Entry): Entry
+  resolve(dot: Dot, ours: Entry, theirs: Entry): Entry
   /** Called when the availability of a shard has changed. */
   onProgress(): void
 }
@@ -45,7 +44,6 @@ interface Takeover {
   readonly view: View
   readonly participants: readonly Participant[]
   readonly outages: Outages
-  readonly held: ReadonlySet<number>
   /** The placements since. This node keeps serving the shards that it owns in all of them. */
   readonly tenure: Placement[]
   /** The shards that are being fetched, or whose holders have not all confirmed the takeover. */
@@ -61,13 +59,13 @@ interface Takeover {
 export class Primary {
   /** The shards that have pending writes. */
   readonly busy: Set<Shard> = new Set()
-  /** This node may have been replaced as the owner of the shards that it has prepared in the views up to this one. */
-  resignedIn = 0
   /** The number of pending writes, and the memory that they will add. */
   readonly pending: { writes: number; bytes: number } = { writes: 0, bytes: 0 }
   readonly #table: ShardTable
   readonly #owner: PrimaryOwner
   #takeover: Takeover | undefined
+  /** This node may have been replaced as the owner of the shards that it has prepared in the views up to this one. */
+  #resignedIn = 0
 
   constructor(table: ShardTable, owner: PrimaryOwner) {
     this.#table = table
@@ -80,9 +78,8 @@ export class Primary {
 
   availabilityOf(id: number): Availability {
     if (this.#takeover === undefined) return 'foreign'
-    const { view, participants, outages, held, tenure } = this.#takeover
+    const { view, participants, outages, tenure } = this.#takeover
     for (const placement of tenure) if (placement.owner(id)?.name !== this.#owner.name) return 'foreign'
-    if (held.has(id)) return 'held'
     const shard = this.#table.get(id)
     if (shard !== undefined && shard.state !== 'backup' && shard.preparedIn === view.number) return shard.state
     if (shard !== undefined || participants.some(({ offers }) => offers.has(id))) return 'collected'
@@ -91,16 +88,7 @@ export class Primary {
 
   /** Starts to write under a view whose members have all offered their copies. */
   takeOver(view: View, participants: readonly Participant[], outages: Outages): void {
-    const held = new Set(participants.flatMap((participant) => [...participant.held]))
-    this.#takeover = {
-      view,
-      participants,
-      outages,
-      held,
-      tenure: [view.placement],
-      restoring: new Set(),
-      fetchingBytes: 0,
-    }
+    this.#takeover = { view, participants, outages, tenure: [view.placement], restoring: new Set(), fetchingBytes: 0 }
     for (const { id } of [...this.busy]) this.prepare(id)
     this.#owner.onProgress()
   }
@@ -111,7 +99,7 @@ export class Primary {
 
   /** Stops serving until the next takeover, because another member may have taken this node's place. */
   resign(): void {
-    this.resignedIn = this.#table.view
+    this.#resignedIn = this.#table.view
     this.#takeover = undefined
     for (const shard of this.busy) this.demote(shard)
   }
@@ -124,12 +112,10 @@ export class Primary {
     shard.writer = undefined
   }
 
-  /** Returns a shard to which this node may write, which it may also do after a handler's key has got a new owner. */
-  open(id: number): Shard | undefined {
-    this.prepare(id)
+  /** Returns a shard that this node is `serving`. */
+  open(id: number): Shard {
     const shard = this.#table.get(id)
-    if (shard !== undefined) return this.#isServed(shard) ? shard : undefined
-    if (this.availabilityOf(id) !== 'serving') return undefined
+    if (shard !== undefined) return shard
     const { view, participants } = this.#takeover as Takeover
     const empty = this.#table.open(id)
     empty.enter('serving')
@@ -201,13 +187,13 @@ export class Primary {
     if (this.#owner.isExclusive || theirs.covers(shard.copy)) return theirs
     const next = this.nextStamp(shard)
     const dot = { writer: next.writer, version: Math.max(next.version, theirs.version + 1) }
-    return shard.copy.merged(theirs, dot, (key, ...entries) => this.#owner.resolve(key, dot, ...entries))
+    return shard.copy.merged(theirs, dot, (...entries) => this.#owner.resolve(dot, ...entries))
   }
 
-  /** Prepares all shards that no request has asked for yet. Returns false if some are still held. */
-  *restoreAll(cost: number): Work<boolean> {
+  /** Prepares all shards that no request has asked for yet. */
+  *restoreAll(cost: number): Work {
     const takeover = this.#takeover as Takeover
-    const { participants, restoring, held } = takeover
+    const { participants, restoring } = takeover
     const hasRoom = (): boolean =>
       (restoring.size === 0 ||
         (restoring.size < TUNING.restoring && takeover.fetchingBytes < TUNING.windowBytes / 2)) &&
@@ -221,7 +207,6 @@ export class Primary {
     }
     yield* until(() => restoring.size === 0)
     for (const { offers } of participants) offers.clear()
-    return held.size === 0
   }
 
   /** Tells the members that are not holders in the view to drop their copies. */
@@ -251,7 +236,7 @@ export class Primary {
   }
 
   #isServed(shard: Shard): boolean {
-    return shard.state === 'serving' && shard.preparedIn > this.resignedIn
+    return shard.state === 'serving' && shard.preparedIn > this.#resignedIn
   }
 
   #lacks({ copy }: Shard, offer: Stamp): boolean {

@@ -6,6 +6,12 @@ const SHARD_BITS = 17
  * deviation).
  */
 export const SHARD_COUNT: number = 1 << SHARD_BITS
+/** The highest weight of a member. */
+export const MAX_WEIGHT = 1_000_000
+/** The maximum number of shards that can be moved to one member. */
+export const MAX_CLAIMS = 1024
+/** The most backups that a shard of a map can have. */
+export const MAX_BACKUPS = 8
 /** The lookup table takes 256 KiB, so it is allocated only after this many lookups. */
 const LOOKUPS_WITHOUT_TABLE = 256
 

@@ -1,22 +1,29 @@
 import { DecodeError, randomUint48 } from 'hearsay-common'
-import type { PeerId, TimerId } from '../../../../core/env.ts'
-import { invariant } from '../../../../core/invariant.ts'
-import type { Ballot, ViewRecord, ViewRegister } from '../../../../core/ports.ts'
-import { digestOf, type Ownership, type RingContext } from '../ownership.ts'
-import { candidate, type Placement } from '../placement.ts'
-import { BATCH_KINDS, type BatchHeader, RING_TAGS, RING_TIMERS, type RingBatch } from '../protocol.ts'
+import type { Env, PeerId, TimerId } from '../../../core/env.ts'
+import { invariant } from '../../../core/invariant.ts'
+import { candidate, type Placement } from '../../../core/placement.ts'
+import type { Ballot, ShardOwnership, ViewRecord, ViewRegister } from '../../../core/ports.ts'
 import { awaitedIn, History, type Outages } from './history.ts'
 import type { Clears } from './clears.ts'
-import { Link, type LinkOwner, type Participant } from './link.ts'
-import { Primary, type PrimaryOwner } from './primary.ts'
+import { Link, type LinkOwner, type Participant, type WriteMode } from './link.ts'
+import { type Availability, Primary, type PrimaryOwner } from './primary.ts'
+import {
+  BATCH_KINDS,
+  type BatchHeader,
+  REPLICATION_TAGS,
+  type ReplicationBatch,
+  type ReplicationEvent,
+} from './protocol.ts'
 import { type LinkRecord, PHASES, type Phase, readRecords } from './records.ts'
-import { MAX_TIME_US, type ShardCopy } from './shard-copy.ts'
-import { ShardTable } from './shard-table.ts'
+import type { ReplicatedShards } from './replicated-shards.ts'
+import { type Change, type Entry, MAX_TIME_US, type ShardCopy, type Stamp } from './shard-copy.ts'
+import { type OnCommit, type Shard, ShardTable } from './shard-table.ts'
 import { type Replica, View, type ViewMember } from './view.ts'
 import { advance, until, type Work } from './work.ts'
 
 /** How long a tombstone is kept, and for how long after a failure deletions leave one. */
 export const TOMBSTONE_MS = 3_600_000
+const TIMERS = { tick: 0, step: 1, sweep: 2 } as const
 const MINUTE_MS = 60_000
 /** A lazy write is sent within this time, so that a backup has it within 100 ms. */
 const TICK_MS = 80
@@ -39,10 +46,8 @@ export interface ReplicationOwner extends Omit<Replica, 'id'>, Pick<PrimaryOwner
   /** Returns a monotonic time in milliseconds that keeps advancing while the process is paused. */
   elapsed(): number
   hasQuorum(): boolean
-  /** Returns the shards on which a handler or a hold is running. */
-  heldShards(): ReadonlySet<number>
-  /** Returns false while it is passing saved copies to {@link Replication.restore}. It starts to if this node is an owner. */
-  isLoaded(isOwner: boolean): boolean
+  /** Whether this node must load saved copies before it first owns keys. */
+  readonly hasSavedCopies: boolean
 }
 
 /** One attempt to move the ring to a new view. Any change of the members abandons it, and starts the next. */
@@ -52,8 +57,6 @@ export class ViewChange implements Ballot {
   phase: Phase = 'proposing'
   participants: readonly Participant[] = []
   outages: Outages | undefined
-  /** The other members' shards to which this node may still write. */
-  held: readonly number[] = []
   /** Whether no member of the last recorded view is present, so that all shards are unavailable. */
   isBlocked = false
   /** Whether this node has taken all of its shards over. */
@@ -75,18 +78,18 @@ export class ViewChange implements Ballot {
 }
 
 /**
- * Replicates the shards of one ring. This is Vertical Paxos (Lamport, Malkhi and Zhou, 2009): writes need all holders of a
+ * Replicates the shards of one map. This is Vertical Paxos (Lamport, Malkhi and Zhou, 2009): writes need all holders of a
  * view, and only a change of the view needs a majority. See README.md.
  */
-export class Replication {
-  readonly table: ShardTable
+export class Replication implements ReplicatedShards {
+  readonly local: ShardTable
   readonly primary: Primary
-  /** The members without which some keys are unavailable. */
+  readonly timerKey: number
   awaited: readonly ViewMember[] = []
-  readonly #context: RingContext
-  readonly #ownership: Ownership
+  readonly #env: Env<ReplicationBatch, ReplicationEvent>
+  readonly #ownership: ShardOwnership
   readonly #owner: ReplicationOwner
-  readonly #timerKey: number
+  readonly #nextId: () => number
   readonly #self: Replica
   readonly #links = new Map<PeerId, Link>()
   readonly #linkOwner: LinkOwner
@@ -109,17 +112,26 @@ export class Replication {
   #isHolder = false
   #isFull = false
   #isFlushDue = false
+  #savedCopies: 'due' | 'loading' | 'loaded'
   #isFrozen = false
   #isClosed = false
 
-  constructor(context: RingContext, ownership: Ownership, timerKey: number, owner: ReplicationOwner) {
-    const random = (): number => context.env.random()
+  /** @param nextId - Returns a number that is higher than any that it has returned on this node. */
+  constructor(
+    env: Env<ReplicationBatch, ReplicationEvent>,
+    ownership: ShardOwnership,
+    owner: ReplicationOwner,
+    nextId: () => number,
+  ) {
+    const random = (): number => env.random()
     const elapsed = (): number => owner.elapsed()
     // Versions exceed 2 even on a virtual clock that starts at 0, because a map's conditions use the lower numbers.
     const openedAtUs = Math.min(Math.max(4, 1000 * owner.openedAt), MAX_TIME_US)
-    this.#context = context
+    this.#env = env
     this.#ownership = ownership
-    this.#timerKey = timerKey
+    this.#nextId = nextId
+    this.timerKey = nextId()
+    this.#savedCopies = owner.hasSavedCopies ? 'due' : 'loaded'
     this.#owner = owner
     this.#self = { id: randomUint48(random), host: owner.host, backups: owner.backups }
     this.#resets = ownership.resets
@@ -128,30 +140,48 @@ export class Replication {
     // Any first number is safe. With this one, a cluster that has started again outranks a straggler of the old one.
     this.#change = new ViewChange(Math.floor(openedAtUs / 1e6), 0)
     this.#maxNumber = this.#change.number + MAX_NUMBER_STEP
-    this.table = new ShardTable(elapsed, () => this.#setTimer(RING_TIMERS.sweep, SWEEP_MS))
-    this.primary = new Primary(this.table, {
-      name: context.self,
+    this.local = new ShardTable(elapsed, () => this.#setTimer(TIMERS.sweep, SWEEP_MS))
+    this.primary = new Primary(this.local, {
+      name: ownership.self.name,
       isExclusive: owner.register !== undefined,
       random,
       time: () => this.time,
       resolve: (...conflict) => owner.resolve(...conflict),
-      onProgress: () => this.#emit('replicated'),
+      onProgress: () => this.#emit('progress'),
     })
     this.#linkOwner = {
       elapsed,
       wake: () => this.#wake(),
       wakeLater: () => {
-        this.#setTimer(RING_TIMERS.tick, TICK_MS)
+        this.#setTimer(TIMERS.tick, TICK_MS)
         return this.#change.phase === 'settled'
       },
       send: (to, header, records) => this.#send(to, header, records),
       // A write is aborted only with a view change, and a backup that has joined that serves no reads.
       isFinal: ({ state }) => state === 'committed' || (state === 'aborted' && this.#change.phase !== 'proposing'),
     }
+    ownership.onChange = () => this.#onOwnershipChange()
+    this.#onOwnershipChange()
   }
 
   get change(): Readonly<ViewChange> {
     return this.#change
+  }
+
+  get pending(): Primary['pending'] {
+    return this.primary.pending
+  }
+
+  get lazy(): Shard[] {
+    return [...this.primary.busy].filter(({ pending }) => pending?.some(({ mode }) => mode === 'lazy'))
+  }
+
+  get view(): View | undefined {
+    return this.primary.view
+  }
+
+  get restoredIn(): Ballot | undefined {
+    return this.#change.isRestored || this.#change.isBlocked ? this.#change : undefined
   }
 
   get isAlone(): boolean {
@@ -160,15 +190,14 @@ export class Replication {
 
   /** Whether every shard has all of its copies, or this node neither has nor should have any. */
   get isSettled(): boolean {
+    if (this.#savedCopies === 'loading') return false
     return this.#change.phase === 'settled' || (!this.#isHolder && this.#ownership.self.weight === 0)
   }
 
-  /** Whether a member has failed lately, and so may be serving on the other side of a partition. */
   get mayBeSplit(): boolean {
     return this.#owner.elapsed() < this.#tombstonesUntil
   }
 
-  /** The ring's clock, in microseconds. */
   get time(): number {
     return Math.floor(1000 * this.#owner.elapsed() + this.#clockOffsetUs)
   }
@@ -177,6 +206,45 @@ export class Replication {
   keepTombstones(forMs: number): void {
     if (this.#owner.register === undefined)
       this.#tombstonesUntil = Math.max(this.#tombstonesUntil, this.#owner.elapsed() + forMs)
+  }
+
+  availabilityOf(id: number): Availability {
+    if (!this.#ownership.serves(id)) return 'foreign'
+    return this.#change.isBlocked ? 'unavailable' : this.primary.availabilityOf(id)
+  }
+
+  read(id: number, key: string, allowsPending: boolean): Entry | undefined | false {
+    const isOwner = this.#prepare(id)
+    if (!isOwner && !this.isReadable(id, allowsPending)) return false
+    const shard = this.local.get(id)
+    if (allowsPending || shard === undefined) return shard?.get(key)
+    if (isOwner && !shard.isCommitted) return false
+    // No reader has seen a pending write, so a read can come before it, and need not wait for a slow backup.
+    return shard.lastWrite(key)?.mode === 'lazy' ? shard.get(key) : shard.copy.get(key)
+  }
+
+  open(id: number): Shard | undefined {
+    return this.#prepare(id) ? this.primary.open(id) : undefined
+  }
+
+  nextStamp(shard: Shard): Stamp {
+    return this.primary.nextStamp(shard)
+  }
+
+  write(shard: Shard, change: Change, onCommit?: OnCommit, mode?: WriteMode): void {
+    this.primary.write(shard, change, onCommit, mode)
+  }
+
+  remove(shard: Shard, keys: readonly string[]): void {
+    this.write(shard, { ...this.nextStamp(shard), entries: keys.map((key) => [key, undefined]), result: undefined })
+  }
+
+  /** Takes a shard over before the others, if that is still to be done. Returns whether this node serves the shard. */
+  #prepare(id: number): boolean {
+    const availability = this.availabilityOf(id)
+    if (availability !== 'collected') return availability === 'serving'
+    this.primary.prepare(id)
+    return this.primary.availabilityOf(id) === 'serving'
   }
 
   /**
@@ -188,7 +256,7 @@ export class Replication {
     const { phase, outages, participants } = this.#change
     const holders = phase === 'settled' ? (this.primary.view?.holdersOf(id) ?? []) : []
     if (holders.findIndex((holder) => holder.id === this.#self.id) < 1 || !this.#ownership.isInTerm) return false
-    const shard = this.table.get(id)
+    const shard = this.local.get(id)
     const isClean =
       allowsPending ||
       participants.some(
@@ -197,30 +265,26 @@ export class Replication {
     return isClean && outages?.isAwaited(id, shard?.copy.view ?? 0) === false
   }
 
-  /** Call it whenever the ownership may have changed, or a hold on another member's shard has ended. */
-  onProgress(): void {
+  #onOwnershipChange(): void {
     if (this.#isClosed) return
-    const { placement, resets, version, replicas } = this.#ownership
-    const digest = digestOf([...replicas, { instance: this.#owner.instance, version }])
-    const { held, phase } = this.#change
-    const stillHeld = held.length > 0 && phase === 'restoring' ? this.#owner.heldShards() : undefined
-    const isReleased = held.some((shard) => stillHeld?.has(shard) === false)
+    const { placement, resets, members } = this.#ownership
+    const digest = this.#ownership.digest(this.#owner.instance)
     this.#wake()
     if (resets !== this.#resets) this.primary.resign()
     this.#resets = resets
     if (placement !== this.#placement) this.primary.onPlacement(placement)
-    else if (digest === this.#change.digest && replicas.length === this.#links.size && !isReleased) return
+    else if (digest === this.#change.digest && members.length === this.#links.size) return
     this.#placement = placement
-    const instances = new Set(replicas.map(({ instance }) => instance))
+    const instances = new Set(members.map(({ instance }) => instance))
     for (const link of this.#links.values()) {
       const { peer, name, instance } = link
       if (instances.has(instance)) continue
       link.close()
       this.#links.delete(peer)
       if (this.#ownership.hasFailed(instance))
-        this.#context.env.emit({ type: 'failed', ring: this.#ownership.ring, name, instance })
+        this.#env.emit({ type: 'failed', ring: this.#ownership.ring, name, instance })
     }
-    for (const { peer, instance, candidate: member } of replicas)
+    for (const { peer, instance, candidate: member } of members)
       if (!this.#links.has(peer)) this.#openLink({ peer, instance, name: member.name })
     this.#restart(digest)
   }
@@ -240,7 +304,7 @@ export class Replication {
     this.primary.resign()
     this.#restart()
     const isOwn = (owner: number): boolean => withBackups || owner === 0 || this.#ownership.hasFailed(owner)
-    return [...this.table].flatMap(({ id, copy, servedBy }) =>
+    return [...this.local].flatMap(({ id, copy, servedBy }) =>
       copy.version > 0 && isOwn(servedBy) ? [[id, copy]] : [],
     )
   }
@@ -250,8 +314,13 @@ export class Replication {
     return this.#history.clears
   }
 
-  /** Starts a view change in which all members compare their copies with this node's, as if it had been away. */
-  reconnect(): void {
+  /**
+   * Call it when more copies have been saved. It starts a view change in which this node loads them, and all members compare
+   * their copies with this node's, as if it had been away.
+   */
+  reload(): void {
+    if (this.#savedCopies !== 'loaded' || this.#ownership.self.weight === 0) return
+    this.#savedCopies = 'due'
     for (const link of [...this.#links.values()]) this.#replaceLink(link)
     this.primary.resign()
     this.#restart()
@@ -259,7 +328,7 @@ export class Replication {
 
   /** Adds a copy from before this process, which then counts like that of a member which returns from a partition. */
   restore(id: number, copy: ShardCopy): void {
-    const shard = this.table.open(id)
+    const shard = this.local.open(id)
     const ours = shard.copy
     copy.view = 0
     copy.results = undefined
@@ -267,8 +336,14 @@ export class Replication {
     this.#isHolder = true
     if (copy.version - 1000 * this.#owner.elapsed() <= this.#maxClockOffsetUs)
       this.#clockOffsetUs += Math.max(0, copy.version - this.time)
-    if (!ours.covers(copy)) this.table.replace(shard, this.primary.merge(shard, copy))
+    if (!ours.covers(copy)) this.local.replace(shard, this.primary.merge(shard, copy))
     shard.writer = undefined
+  }
+
+  onLoaded(): void {
+    this.#savedCopies = 'loaded'
+    this.flush()
+    this.#emit('progress')
   }
 
   /** Records that an awaited member will not return. The next view change tells the others. */
@@ -278,7 +353,7 @@ export class Replication {
     this.#restart()
   }
 
-  onBatch(peer: PeerId, { header, records: bytes, time, isFull, tombstoneMinutes }: RingBatch): void {
+  onBatch(peer: PeerId, { header, records: bytes, time, isFull, tombstoneMinutes }: ReplicationBatch): void {
     let link = this.#links.get(peer)
     if (link === undefined || header.from < link.remoteId) return
     if (link.remoteId === 0 && header.to !== 0 && header.to !== link.id) return link.notify()
@@ -305,8 +380,8 @@ export class Replication {
 
   onTimer(kind: number): void {
     this.#timers.delete(kind)
-    if (kind === RING_TIMERS.tick) this.#tick()
-    if (kind === RING_TIMERS.sweep) this.#advanceSweep()
+    if (kind === TIMERS.tick) this.#tick()
+    if (kind === TIMERS.sweep) this.#advanceSweep()
     this.flush()
   }
 
@@ -316,17 +391,17 @@ export class Replication {
     const work = this.#work
     this.#isFlushDue = true
     for (const link of this.#links.values()) this.#sendWanted(link) // first, because a request may wait for those
-    if (work !== undefined && !this.#timers.has(RING_TIMERS.step))
-      if (advance(work, () => work === this.#work) || work !== this.#work) this.#setTimer(RING_TIMERS.step, 0)
+    if (work !== undefined && !this.#timers.has(TIMERS.step))
+      if (advance(work, () => work === this.#work) || work !== this.#work) this.#setTimer(TIMERS.step, 0)
     const wasFull = this.#isFull
     let isActive = this.#change.phase !== 'settled' || this.awaited.length > 0
-    this.#isFull = this.table.bytes >= this.#owner.maxBytes()
+    this.#isFull = this.local.bytes >= this.#owner.maxBytes()
     for (const link of this.#links.values()) {
       if (wasFull !== this.#isFull) link.notify()
       link.flush()
       isActive ||= link.isActive
     }
-    if (isActive) this.#setTimer(RING_TIMERS.tick, TICK_MS)
+    if (isActive) this.#setTimer(TIMERS.tick, TICK_MS)
     this.#isFlushDue = false
   }
 
@@ -339,16 +414,15 @@ export class Replication {
     this.#isClosed = true
     this.#links.clear()
     this.primary.resign()
-    for (const timer of this.#timers.values()) this.#context.env.clearTimer(timer)
+    for (const timer of this.#timers.values()) this.#env.clearTimer(timer)
   }
 
   checkInvariants(): void {
-    if (this.#isClosed) return
     invariant(this.#placement === this.#ownership.placement, 'the backups follow the current owners')
     const isActive = this.#change.phase !== 'settled' || [...this.#links.values()].some((link) => link.isActive)
-    invariant(!isActive || this.#isFlushDue || this.#timers.has(RING_TIMERS.tick), 'a wait for a member has a timer')
+    invariant(!isActive || this.#isFlushDue || this.#timers.has(TIMERS.tick), 'a wait for a member has a timer')
     this.primary.checkInvariants()
-    this.table.checkInvariants(this.#timers.has(RING_TIMERS.sweep))
+    this.local.checkInvariants(this.#timers.has(TIMERS.sweep))
   }
 
   /** Starts the next view change. A member uses each number once, and joins a higher one that has the same members. */
@@ -383,12 +457,16 @@ export class Replication {
     }
     yield* change.finishPhase()
 
-    yield* until(() => this.#owner.isLoaded(isOwner))
+    if (isOwner && this.#savedCopies === 'due') {
+      this.#savedCopies = 'loading'
+      this.#emit('load-due')
+    }
+    yield* until(() => this.#savedCopies !== 'loading')
     if (register !== undefined && !(yield* this.#readRegister(change, register))) return
     yield* change.finishPhase()
 
     history.add(view)
-    this.table.view = view.number
+    this.local.view = view.number
     this.#isHolder ||= isOwner
     yield* this.#offerCopies(change, view, outages)
     yield* change.finishPhase()
@@ -397,9 +475,9 @@ export class Replication {
     if (register !== undefined && (yield* this.#writeRegister(change, register, members)) === undefined) return
     this.primary.takeOver(view, change.participants, outages)
     const awaited = yield* this.#report(outages)
-    change.isRestored = yield* this.primary.restoreAll(history.cost)
-    this.#emit('restored')
-    if (!change.isRestored) return // the member that holds a shard starts the next view change
+    yield* this.primary.restoreAll(history.cost)
+    change.isRestored = true
+    this.#emit('progress')
     yield* change.finishPhase()
 
     history.settle(view, awaited)
@@ -407,7 +485,7 @@ export class Replication {
     yield* change.finishPhase()
 
     this.#isHolder = isOwner
-    this.#emit('replicated')
+    this.#emit('progress')
   }
 
   /** Waits until all members propose the same view, and have the writes that this node has sent before. */
@@ -416,7 +494,6 @@ export class Replication {
     const { number, digest } = change
     const links = [...this.#links.values()]
     yield* until(() => ownership.isConfirmed && !this.#isFrozen)
-    change.held = [...this.#owner.heldShards()].filter((shard) => !ownership.isOwner(shard))
     for (const link of links)
       link.send({ type: 'proposal', number, digest, replica: this.#self, history: this.#history })
     const sent = links.map(({ sequence }) => sequence)
@@ -424,7 +501,7 @@ export class Replication {
       participant?.number === number && participant.digest === digest && acknowledged >= (sent[i] as number)
     yield* until(() => ownership.isConfirmed && links.every(agrees))
     change.participants = links.map(({ participant }) => participant as Participant)
-    const others = ownership.replicas.map(({ peer, instance, candidate: member }) => {
+    const others = ownership.members.map(({ peer, instance, candidate: member }) => {
       const { replica } = (this.#links.get(peer) as Link).participant as Participant
       return { ...member, ...replica, instance }
     })
@@ -487,26 +564,24 @@ export class Replication {
     return undefined
   }
 
-  *#offerCopies({ participants, held }: ViewChange, view: View, outages: Outages): Work {
-    const { table, primary } = this
+  *#offerCopies({ participants }: ViewChange, view: View, outages: Outages): Work {
+    const { local, primary } = this
     const { cost } = this.#history
     const self = this.#self.id
     const links = new Map(participants.map(({ link }) => [link.instance, link]))
-    const ownerOf = (shard: number): Link | undefined => links.get(view.placement.owner(shard)?.instance ?? -1)
-    for (const shard of held) ownerOf(shard)?.send({ type: 'held', shard })
-    for (const shard of table) {
-      const owner = ownerOf(shard.id)
+    for (const shard of local) {
+      const owner = links.get(view.placement.owner(shard.id)?.instance ?? -1)
       const isOutdated =
         this.#owner.register !== undefined &&
         (this.#history.hasReplaced(shard, self) || outages.isOutdated(shard, self))
       // Only the owner can replace a failed backup.
       if (isOutdated || (owner !== undefined && shard.backups.some(({ isClosed }) => isClosed))) primary.demote(shard)
-      if (isOutdated) table.drop(shard)
+      if (isOutdated) local.drop(shard)
       else owner?.send({ type: 'offer', shard: shard.id, offer: shard.copy })
       yield cost
     }
     // With the clients' highest sequence numbers, a new owner recognizes a request that has been delayed.
-    for (const slot of table.slots()) {
+    for (const slot of local.slots()) {
       for (const { instance } of view.placement.candidates) links.get(instance)?.send({ type: 'slot', ...slot })
       yield cost
     }
@@ -517,7 +592,7 @@ export class Replication {
     const lost = yield* outages.findLost()
     const members = [...new Set(lost.map(({ name }) => name))]
     if (lost.some(({ id }) => !this.#reported.has(id)))
-      this.#context.env.emit({ type: 'loss', ring: this.#ownership.ring, members })
+      this.#env.emit({ type: 'loss', ring: this.#ownership.ring, members })
     this.#reported = new Set(lost.map(({ id }) => id))
     const awaited = yield* outages.findAwaited()
     this.#setAwaited([...new Map(awaited.flatMap(awaitedIn).map((member) => [member.id, member])).values()])
@@ -540,45 +615,46 @@ export class Replication {
   #onRecord(link: Link, record: LinkRecord): boolean {
     const { participant } = link
     if (record.type === 'proposal') {
-      link.participant = { ...record, link, offers: new Map(), held: new Set(), done: 'proposing' }
+      link.participant = { ...record, link, offers: new Map(), done: 'proposing' }
       this.#followProposals()
     } else if (participant === undefined) return false
     else if (record.type === 'done') participant.done = record.phase
     else if (record.type === 'offer') participant.offers.set(record.shard, record.offer)
-    else if (record.type === 'held') participant.held.add(record.shard)
-    else if (record.type === 'slot') this.table.learnSlot(record)
+    else if (record.type === 'slot') this.local.learnSlot(record)
     else if (record.type === 'fetch') link.wanted.add(record.shard)
     else if (record.type === 'fetched') this.primary.onFetched(link, record.shard, record.copy)
     else return this.#store(link, record)
     return true
   }
 
-  /** The backup's side. It obeys, because the sender has collected its copy, or got it from this link. */
+  /**
+   * Applies an owner's record to this node's backup. The backup need not compare versions, because the owner has already
+   * collected this copy, or has sent the copy itself.
+   */
   #store(link: Link, record: Extract<LinkRecord, { readonly shard: number }>): boolean {
-    const { table, primary } = this
-    const availability = primary.availabilityOf(record.shard)
-    if (availability !== 'foreign' && availability !== 'held') return false
-    const shard = table.open(record.shard)
+    const { local, primary } = this
+    if (primary.availabilityOf(record.shard) !== 'foreign') return false
+    const shard = local.open(record.shard)
     if (shard.state !== 'backup') primary.demote(shard)
     if (record.type === 'change' && !shard.copy.isAt(record.base)) return false
     shard.changedIn = link.received
     shard.servedBy = link.instance
-    if (record.type === 'change') table.apply(shard, record.change)
-    else if (record.type === 'copy') table.replace(shard, record.copy)
-    else table.drop(shard)
+    if (record.type === 'change') local.apply(shard, record.change)
+    else if (record.type === 'copy') local.replace(shard, record.copy)
+    else local.drop(shard)
     return true
   }
 
   #sendWanted(link: Link): void {
     for (const shard of link.wanted) {
       if (!link.hasRoom) break
-      const copy = this.table.get(shard)?.copy
+      const copy = this.local.get(shard)?.copy
       link.wanted.delete(shard)
       if (copy !== undefined) link.send({ type: 'fetched', shard, copy })
     }
   }
 
-  #openLink(member: Pick<Link, 'peer' | 'name' | 'instance'>, id: number = this.#context.nextVersion()): Link {
+  #openLink(member: Pick<Link, 'peer' | 'name' | 'instance'>, id: number = this.#nextId()): Link {
     const link = new Link(this.#linkOwner, id, member)
     this.#links.set(link.peer, link)
     return link
@@ -596,44 +672,41 @@ export class Replication {
     const { ring } = this.#ownership
     const tombstoneMinutes = Math.max(0, Math.floor((this.#tombstonesUntil - this.#owner.elapsed()) / MINUTE_MS))
     const isFull = this.#isFull
-    const batch = { tag: RING_TAGS.batch, ring, header, time: this.time, isFull, tombstoneMinutes, records }
-    this.#context.env.send(to, batch, 'connection')
+    const batch = { tag: REPLICATION_TAGS.batch, ring, header, time: this.time, isFull, tombstoneMinutes, records }
+    this.#env.send(to, batch, 'connection')
   }
 
   #tick(): void {
-    const { reachability } = this.#context
     this.#maxNumber = this.#change.number + MAX_NUMBER_STEP
     this.#followProposals()
-    for (const link of this.#links.values()) if (link.onTick() >= STALLED_TICKS) reachability.check(link.peer)
+    for (const link of this.#links.values())
+      if (link.onTick() >= STALLED_TICKS) this.#ownership.checkConnection(link.peer)
     if (++this.#ticks % 10 !== 0) return
-    for (const { peer, isOverdue } of this.#ownership.awaited) if (isOverdue) reachability.check(peer)
+    for (const { peer, isOverdue } of this.#ownership.awaited) if (isOverdue) this.#ownership.checkConnection(peer)
     const isLinked = (instance: number): boolean => [...this.#links.values()].some((link) => link.instance === instance)
     for (const { id, instance } of this.awaited) if (this.#hasClosed(instance) && !isLinked(instance)) this.onExited(id)
     if (this.awaited.length > 0) this.#emit('awaiting')
   }
 
   #advanceSweep(): void {
-    this.#timers.set(RING_TIMERS.sweep, 0) // so that the sweep's own writes do not postpone its next step
+    this.#timers.set(TIMERS.sweep, 0) // so that the sweep's own writes do not postpone its next step
     const isRunning = advance((this.#sweep ??= this.#removeExpired()), () => true)
-    this.#timers.delete(RING_TIMERS.sweep)
+    this.#timers.delete(TIMERS.sweep)
     if (!isRunning) this.#sweep = undefined
-    if (isRunning || this.table.mayExpire) this.#setTimer(RING_TIMERS.sweep, isRunning ? 0 : SWEEP_MS)
+    if (isRunning || this.local.mayExpire) this.#setTimer(TIMERS.sweep, isRunning ? 0 : SWEEP_MS)
   }
 
   /** Only the owner removes an expired entry, as a write, so that no failover brings it back. */
   *#removeExpired(): Work {
-    const { table, primary } = this
+    const { local, primary } = this
     const now = this.#owner.elapsed()
-    table.startSweep()
-    for (const shard of table) {
+    local.startSweep()
+    for (const shard of local) {
       const { id, copy, pending } = shard
       const isDue = copy.nextExpiry <= now && pending === undefined && this.#ownership.serves(id)
       const keys = isDue && primary.availabilityOf(id) === 'serving' ? copy.expired(now) : []
-      table.mayExpire ||= copy.nextExpiry < Number.POSITIVE_INFINITY
-      if (keys.length > 0) {
-        const entries = keys.map((key) => [key, undefined] as const)
-        primary.write(shard, { ...primary.nextStamp(shard), entries, result: undefined })
-      }
+      local.mayExpire ||= copy.nextExpiry < Number.POSITIVE_INFINITY
+      if (keys.length > 0) this.remove(shard, keys)
       yield 1 + 8 * keys.length
     }
   }
@@ -645,10 +718,10 @@ export class Replication {
   }
 
   #setTimer(kind: number, delayMs: number): void {
-    if (!this.#timers.has(kind)) this.#timers.set(kind, this.#context.env.setTimer(delayMs, kind, this.#timerKey))
+    if (!this.#timers.has(kind)) this.#timers.set(kind, this.#env.setTimer(delayMs, kind, this.timerKey))
   }
 
-  #emit(type: 'send-due' | 'replicated' | 'restored' | 'awaiting' | 'rejected'): void {
-    this.#context.env.emit({ type, ring: this.#ownership.ring })
+  #emit(type: 'send-due' | 'progress' | 'load-due' | 'awaiting' | 'rejected'): void {
+    this.#env.emit({ type, ring: this.#ownership.ring })
   }
 }

@@ -1,10 +1,15 @@
 import type { ByteReader, ByteWriter } from 'hearsay-common'
-import type { Ballot } from '../../../../core/ports.ts'
-import { type Candidate, candidate, outranks, Placement, SHARD_COUNT } from '../placement.ts'
-import { MAX_CLAIMS, MAX_WEIGHT } from '../protocol.ts'
-
-/** The highest value of the option `backups`. */
-export const MAX_BACKUPS = 8
+import type { Ballot } from '../../../core/ports.ts'
+import {
+  type Candidate,
+  candidate,
+  MAX_BACKUPS,
+  MAX_CLAIMS,
+  MAX_WEIGHT,
+  outranks,
+  Placement,
+  SHARD_COUNT,
+} from '../../../core/placement.ts'
 
 /** A member's description of itself. */
 export interface Replica {

@@ -1,4 +1,4 @@
-import { invariant } from '../../../../core/invariant.ts'
+import { invariant } from '../../../core/invariant.ts'
 import type { Link, SentWrite } from './link.ts'
 import {
   type Change,
@@ -83,6 +83,10 @@ export class Shard {
     return (this.pending?.at(-1) ?? this.copy).bytes
   }
 
+  get hasPending(): boolean {
+    return this.pending !== undefined
+  }
+
   /** Returns a key's entry with all pending writes. */
   get(key: string): Entry | undefined {
     const write = this.lastWrite(key)
@@ -164,10 +168,6 @@ export class ShardTable {
 
   [Symbol.iterator](): Iterator<Shard, undefined> {
     return this.#shards.values()
-  }
-
-  forEach(visit: (shard: Shard, id: number) => void): void {
-    this.#shards.forEach(visit)
   }
 
   get(id: number): Shard | undefined {

@@ -1,0 +1,88 @@
+import { BYTES, FLAG, record, repeatedText, UINT } from '../../../core/fields.ts'
+import type { Protocol } from '../../../core/protocol.ts'
+
+/** The tags of the replication messages. */
+export const REPLICATION_TAGS = { batch: 0 } as const
+/**
+ * A `probe` asks for an answer. The answer is `resend` if batches before the probe are missing. No response waits for the
+ * acknowledgment of a `lazy` batch.
+ */
+export const BATCH_KINDS = { plain: 0, probe: 1, resend: 2, lazy: 3 } as const
+
+/** The position of a batch on its link. */
+export interface BatchHeader {
+  /** The ids of the link's ends. `to` is 0 until the sender knows it. */
+  readonly from: number
+  readonly to: number
+  /** One of {@link BATCH_KINDS}. */
+  readonly kind: number
+  /** The number of this batch, or 0 if it has no records. In a probe, the number of the last batch sent. */
+  readonly sequence: number
+  /** The last batch that the sender has applied. */
+  readonly received: number
+  /** The sender's writes in the batches up to this one are on all of their holders. */
+  readonly committed: number
+}
+
+/** Carries the records of replication. */
+export interface ReplicationBatch {
+  readonly tag: typeof REPLICATION_TAGS.batch
+  readonly ring: string
+  readonly header: BatchHeader
+  /** The ring's clock, in microseconds. */
+  readonly time: number
+  /** Whether the sender has reached its limit on memory. */
+  readonly isFull: boolean
+  /** For how long deletions must leave tombstones. */
+  readonly tombstoneMinutes: number
+  readonly records: Uint8Array
+}
+
+/** The types of the replication layer's events. */
+export const REPLICATION_EVENTS = [
+  'send-due',
+  'progress',
+  'load-due',
+  'awaiting',
+  'rejected',
+  'failed',
+  'loss',
+] as const
+
+/** The events of the replication layer. */
+export type ReplicationEvent = { readonly ring: string } & ReplicationChange
+
+type ReplicationChange =
+  /**
+   * - `send-due`: there is work to do. Call `flush()` when the current callback has ended.
+   * - `progress`: a shard may have become available, or the view has settled.
+   * - `load-due`: the view change waits for the saved copies. Pass them to `restore()`, and then call `onLoaded()`.
+   * - `awaiting`: asks whether the members that replication awaits have exited.
+   * - `rejected`: a batch was dropped, because it is malformed.
+   */
+  | { readonly type: 'send-due' | 'progress' | 'load-due' | 'awaiting' | 'rejected' }
+  /** A member that has copies is gone without leaving. */
+  | { readonly type: 'failed'; readonly name: string; readonly instance: number }
+  /** Some keys were only on these members, which are gone. */
+  | { readonly type: 'loss'; readonly members: readonly string[] }
+
+/** The protocol by which the holders of a map's shards exchange their copies and changes. */
+export const REPLICATION_PROTOCOL: Protocol<ReplicationBatch, ReplicationEvent> = {
+  name: 'replication',
+  id: 49,
+  bypassesQuarantine: true,
+  excludesVisitors: true,
+  version: 1,
+  tags: REPLICATION_TAGS,
+  codecs: {
+    [REPLICATION_TAGS.batch]: record({
+      ring: repeatedText(),
+      header: record({ from: UINT, to: UINT, kind: UINT, sequence: UINT, received: UINT, committed: UINT }),
+      time: UINT,
+      isFull: FLAG,
+      tombstoneMinutes: UINT,
+      records: BYTES,
+    }),
+  },
+  maxMessageBytes: 16 * 1024 * 1024,
+}

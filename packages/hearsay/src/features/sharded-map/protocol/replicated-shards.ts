@@ -1,0 +1,55 @@
+import type { Ballot } from '../../../core/ports.ts'
+import type { Clears } from './clears.ts'
+import type { Link, WriteMode } from './link.ts'
+import type { Availability } from './primary.ts'
+import type { Change, Entry, Stamp } from './shard-copy.ts'
+import type { OnCommit, Shard, ShardTable } from './shard-table.ts'
+import type { View, ViewMember } from './view.ts'
+
+/** A member's copy of a shard, as the map sees it. */
+export interface LocalShard extends Pick<Shard, 'id' | 'bytes' | 'get' | 'hasPending' | 'afterPending' | 'usedAt'> {
+  readonly copy: Readonly<Pick<Shard['copy'], 'entries' | 'size' | 'tombstones' | 'nextExpiry'>>
+  /** On the owner: the other members that have a copy. */
+  readonly backups: readonly Readonly<Pick<Link, 'name' | 'isFull' | 'backlog' | 'isClosed'>>[]
+}
+
+/**
+ * All that a map's operations see of the replication protocol. `read()`, `open()` and `write()` can send messages, so call
+ * them within the plugin's `run()`.
+ */
+export interface ReplicatedShards {
+  /** The copies on this node, of which it is the owner or a backup. */
+  readonly local: Iterable<LocalShard, undefined> &
+    Readonly<Pick<ShardTable, 'bytes' | 'keys' | 'tombstones' | 'resultOf'>> & {
+      get(id: number): LocalShard | undefined
+    }
+  /** The number of this node's writes that are not on all holders yet, and the memory that they will add. */
+  readonly pending: { readonly writes: number; readonly bytes: number }
+  /** The shards with writes that have been answered, but are not on all holders yet. */
+  readonly lazy: readonly LocalShard[]
+  /** The view under which this node writes. */
+  readonly view: View | undefined
+  /** The current view change, once this node has taken over all of its shards that have a reachable copy. */
+  readonly restoredIn: Ballot | undefined
+  /** The members without which some keys are unavailable. */
+  readonly awaited: readonly ViewMember[]
+  /** Whether a member has failed lately, and so may be serving on the other side of a partition. */
+  readonly mayBeSplit: boolean
+  /** The ring's clock, in microseconds. */
+  readonly time: number
+  readonly clears: Clears
+  availabilityOf(id: number): Availability
+  /**
+   * Returns a key's entry, or undefined if the key has none. Returns false if this node cannot answer at once.
+   * @param allowsPending - Whether the entry may come from a write that is not on all holders yet.
+   */
+  read(id: number, key: string, allowsPending: boolean): Entry | undefined | false
+  /** Returns a shard to which this node may write. It takes the shard over first, if that is still to be done. */
+  open(id: number): LocalShard | undefined
+  /** Returns the stamp for the next change of an open shard. */
+  nextStamp(shard: LocalShard): Stamp
+  /** Changes an open shard on all of its holders. */
+  write(shard: LocalShard, change: Change, onCommit?: OnCommit, mode?: WriteMode): void
+  /** Removes keys from an open shard, without leaving tombstones. */
+  remove(shard: LocalShard, keys: readonly string[]): void
+}

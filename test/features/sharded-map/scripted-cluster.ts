@@ -1,0 +1,209 @@
+import { decodeUtf8, encodeUtf8 } from 'hearsay-common'
+import type { PeerId } from '../../../packages/hearsay/src/core/env.ts'
+import { candidate, Placement, shardOf } from '../../../packages/hearsay/src/core/placement.ts'
+import type { RingPeer, ShardOwnership } from '../../../packages/hearsay/src/core/ports.ts'
+import { RecordingEnv } from '../../../packages/hearsay/src/core/recording-env.ts'
+import type {
+  ReplicationBatch,
+  ReplicationEvent,
+} from '../../../packages/hearsay/src/features/sharded-map/protocol/protocol.ts'
+import { type LinkRecord, readRecords } from '../../../packages/hearsay/src/features/sharded-map/protocol/records.ts'
+import type { Replication } from '../../../packages/hearsay/src/features/sharded-map/protocol/replication.ts'
+import { ReplicationLayer } from '../../../packages/hearsay/src/features/sharded-map/protocol/replication-layer.ts'
+import { Entry } from '../../../packages/hearsay/src/features/sharded-map/protocol/shard-copy.ts'
+
+const ANY_CLOCK = { now: 0, maxVersion: Number.MAX_SAFE_INTEGER, maxView: Number.MAX_SAFE_INTEGER }
+
+/** One member. It stands in for the ring too, so the script alone decides which members it knows. */
+class Member implements ShardOwnership, RingPeer {
+  readonly ring = 'map'
+  readonly resets = 0
+  readonly isConfirmed = true
+  readonly isInTerm = true
+  readonly awaited = []
+  readonly name: string
+  readonly peer: PeerId
+  readonly instance: number
+  readonly self: RingPeer['candidate']
+  readonly candidate: RingPeer['candidate']
+  readonly env: RecordingEnv
+  readonly layer: ReplicationLayer
+  readonly replication: Replication
+  members: Member[] = []
+  placement: Placement
+  onChange: (() => void) | undefined
+
+  constructor(name: string, index: number, elapsed: () => number) {
+    this.name = name
+    this.peer = index as PeerId
+    this.instance = 2 ** index
+    this.self = this.candidate = candidate(name)
+    this.placement = new Placement([this.self])
+    this.env = new RecordingEnv({ self: index, seed: 1 + index })
+    this.layer = new ReplicationLayer(this.env)
+    this.replication = this.layer.open(this, {
+      instance: this.instance,
+      host: name,
+      backups: 1,
+      maxBytes: () => Infinity,
+      openedAt: 0,
+      register: undefined,
+      hasSavedCopies: false,
+      elapsed,
+      hasQuorum: () => true,
+      resolve: (_, ours, theirs) => (ours.version > theirs.version ? ours : theirs),
+    })
+  }
+
+  know(group: readonly Member[]): void {
+    this.members = group.filter((member) => member !== this)
+    this.placement = new Placement(group.map(({ self }) => self))
+    this.onChange?.()
+  }
+
+  serves(shard: number): boolean {
+    return this.placement.owner(shard) === this.self
+  }
+
+  digest(own: number): number {
+    return this.members.reduce((sum, { instance }) => sum + instance, own)
+  }
+
+  hasFailed = (): boolean => true
+  hasAnswered = (): boolean => false
+  checkConnection(): void {}
+}
+
+/** Runs the replication protocol by itself, one command at a time. See the README beside the protocol. */
+export class ScriptedCluster {
+  readonly #members = new Map<string, Member>()
+  readonly #keys = new Map<number, string>()
+  /** The last reported view of each member. */
+  readonly #views = new Map<Member, string>()
+  #inFlight: { readonly from: Member; readonly to: Member; readonly batch: ReplicationBatch }[] = []
+  #output: string[] = []
+  #started = 0
+  #now = 0
+
+  /** Runs a command, and returns the lines that describe its effects. */
+  run(line: string): string[] {
+    const [command = '', ...args] = line.split(' ')
+    const action = this.#commands[command]
+    if (action === undefined) throw new Error(`unknown command "${command}"`)
+    this.#now++
+    this.#output = []
+    action(...args)
+    for (const member of this.#members.values()) this.#step(member)
+    return this.#output
+  }
+
+  readonly #commands: Readonly<Record<string, (...args: string[]) => void>> = {
+    members: (...names) => {
+      for (const name of names)
+        if (!this.#members.has(name)) this.#members.set(name, new Member(name, this.#started++, () => this.#now))
+      const group = names.map((name) => this.#member(name))
+      for (const member of group) member.know(group)
+    },
+    crash: (name) => {
+      const member = this.#member(name)
+      this.#members.delete(name)
+      this.#inFlight = this.#inFlight.filter(({ from, to }) => from !== member && to !== member)
+    },
+    deliver: (from?: string, to?: string) => {
+      const isSelected = (one: { from: Member; to: Member }): boolean =>
+        from === undefined || (one.from.name === from && one.to.name === to)
+      for (let at; (at = this.#inFlight.findIndex(isSelected)) >= 0; ) {
+        for (const { from: sender, to: receiver, batch } of this.#inFlight.splice(at, 1)) {
+          this.#logBatch(sender, receiver, batch)
+          receiver.layer.onMessage(sender.peer, batch)
+          this.#step(receiver)
+        }
+      }
+    },
+    settle: () => {
+      this.run('deliver')
+      this.run('tick')
+      this.run('deliver')
+      this.#output = []
+    },
+    tick: () => this.#members.forEach(({ env, layer }) => env.advance(layer, 80)),
+    set: (name, key, value) => this.#write(this.#member(name), key, value),
+    delete: (name, key) => this.#write(this.#member(name), key),
+    get: (name, key) => {
+      const entry = this.#member(name).replication.read(shardOf(key), key, false)
+      this.#output.push(`${name}: ${entry === false ? `cannot answer for ${key}` : describe(key, entry)}`)
+    },
+    state: () => this.#members.forEach((member) => this.#logState(member)),
+  }
+
+  #member(name: string): Member {
+    const member = this.#members.get(name)
+    if (member === undefined) throw new Error(`${name} is not running`)
+    return member
+  }
+
+  #write({ name, replication }: Member, key: string, value?: string): void {
+    this.#keys.set(shardOf(key), key)
+    const shard = replication.open(shardOf(key))
+    if (shard === undefined) return void this.#output.push(`${name}: does not serve ${key}`)
+    const stamp = replication.nextStamp(shard)
+    const entry = value === undefined ? undefined : new Entry(stamp, encodeUtf8(value), Infinity)
+    replication.write(shard, { ...stamp, entries: [[key, entry]], result: undefined }, (isCommitted) =>
+      this.#output.push(`${name}: ${isCommitted ? 'commits' : 'aborts'} ${describe(key, entry)}`),
+    )
+  }
+
+  /** Lets a member do all that it can, and collects its messages. */
+  #step(member: Member): void {
+    const { name, env, layer, replication } = member
+    for (let events; (events = env.takeEvents() as ReplicationEvent[]).length > 0; env.advance(layer, 0)) {
+      for (const event of events) {
+        if (event.type === 'send-due') replication.flush()
+        if (event.type === 'loss') this.#output.push(`${name}: reports the loss of ${event.members.join(', ')}`)
+      }
+    }
+    layer.checkInvariants()
+    for (const { to: peer, message } of env.takeSent()) {
+      const to = [...this.#members.values()].find((other) => other.peer === peer)
+      if (to !== undefined) this.#inFlight.push({ from: member, to, batch: message as ReplicationBatch })
+    }
+    const view = `view ${replication.change.number} is ${replication.change.phase}`
+    if (view !== this.#views.get(member)) this.#output.push(`${name}: ${view}`)
+    this.#views.set(member, view)
+  }
+
+  /** During a view change, the messages that only acknowledge others are left out. */
+  #logBatch(from: Member, to: Member, { header, records }: ReplicationBatch): void {
+    const parts = readRecords(records, ANY_CLOCK).map((record) => this.#describeRecord(record))
+    const isSettled = [...this.#members.values()].every(({ replication }) => replication.isSettled)
+    const link = to.replication.change.participants.find((other) => other.link.peer === from.peer)?.link
+    if (isSettled && link !== undefined && header.received > link.acknowledged) parts.push('stored')
+    if (isSettled && link !== undefined && header.committed > link.committed) parts.push('committed')
+    if (parts.length > 0) this.#output.push(`${from.name} → ${to.name}  ${parts.join(', ')}`)
+  }
+
+  #describeRecord(record: LinkRecord): string {
+    if (record.type === 'proposal') return `proposal of view ${record.number}`
+    if (record.type === 'done') return `done ${record.phase}`
+    if (record.type === 'slot') return 'slot'
+    const key = this.#keys.get(record.shard) as string
+    if ('copy' in record) return `${record.type} ${describe(key, record.copy.get(key))}`
+    if (record.type !== 'change') return `${record.type} ${key}`
+    const [written] = record.change.entries
+    return written === undefined ? `mark ${key} with view ${record.change.view}` : `change ${describe(...written)}`
+  }
+
+  #logState({ name, replication }: Member): void {
+    const copies = [...replication.local].map((shard) => {
+      const key = this.#keys.get(shard.id) as string
+      const role = replication.availabilityOf(shard.id) === 'foreign' ? 'backup' : 'owner'
+      const pending = shard.hasPending ? `, pending ${describe(key, shard.get(key))}` : ''
+      return `${describe(key, shard.copy.get(key))} (${role}${pending})`
+    })
+    this.#output.push(`${name}: ${copies.sort().join(', ') || 'no copies'}`)
+  }
+}
+
+function describe(key: string, entry: Entry | undefined): string {
+  return entry?.value === undefined ? `no ${key}` : `${key}=${decodeUtf8(entry.value)}`
+}
