@@ -40,5 +40,5 @@ it.each([0, 10])('reads everything in order across pauses, if %i bytes came befo
   client.end(DATA.subarray(early))
   await ended
   expect(Buffer.concat(chunks).equals(DATA)).toBe(true)
-  expect(isStreamed, 'whether this version of Node.js lacks the private fields of `onread`').toBe(early > 0)
+  expect(isStreamed, 'whether the data has passed through the public stream').toBe(true)
 })
