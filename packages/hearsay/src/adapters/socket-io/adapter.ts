@@ -1,3 +1,4 @@
+import { EventEmitter } from 'events'
 import { errorMessage, HearsayError } from 'hearsay-common'
 import { bindContext, type Interceptor, interceptListeners, safely } from 'hearsay-common/io'
 import { Adapter, type BroadcastOptions } from 'socket.io-adapter'
@@ -137,7 +138,9 @@ export class HearsayAdapter extends Adapter implements Receiver {
 
   #onEmit(args: unknown, response: Response | undefined): void {
     if (!Array.isArray(args) || args[0] === undefined) return response?.end()
-    this.nsp['_onServerSideEmit'](response ? [...args, (value: unknown) => this.#respond(response, value)] : args)
+    const ack = response ? [(value: unknown) => this.#respond(response, value)] : []
+    // The namespace's own `emit()` sends to the clients.
+    EventEmitter.prototype.emit.call(this.nsp, args[0], ...args.slice(1), ...ack)
   }
 
   async #onFetch(options: BroadcastOptions, response: Response): Promise<void> {
@@ -166,7 +169,7 @@ export class HearsayAdapter extends Adapter implements Receiver {
       if (due === 0) response.end()
     }
     response.onEnd = () => {
-      if (due > 0) for (const socket of this.nsp.sockets.values()) socket.acks.delete(packet.id as number)
+      if (due > 0) for (const socket of this.nsp.sockets.values()) socket.acks?.delete?.(packet.id as number)
     }
     try {
       super.broadcastWithAck(packet, options, add, (value: unknown) => {

@@ -13,6 +13,7 @@ import {
   type ResponseHeader,
   type TopicHeader,
 } from './messages.ts'
+import type { Namespace } from './packet-codec.ts'
 import { Response } from './response.ts'
 import { type AdapterNode, Servers } from './servers.ts'
 
@@ -27,6 +28,7 @@ const FLUSH_INTERVAL_MS = 5
 
 /** A local socket.io namespace that receives commands from other servers. */
 export interface Receiver {
+  readonly nsp: Namespace
   /** The connected clients, by id. */
   readonly sids: ReadonlyMap<string, unknown>
   /** Runs a command from another server. `response` is undefined unless the sender expects one. */
@@ -84,6 +86,11 @@ export class Channel {
     this.#servers = new Servers(node, this.#name)
     this.#joined = node.ready({ timeoutMs: Infinity }).catch(() => {})
     void this.#joined.then(() => (this.#hasJoined = true))
+  }
+
+  /** The open namespaces of the local server. */
+  get namespaces(): Namespace[] {
+    return [...this.#receivers.values()].map(({ nsp }) => nsp)
   }
 
   add(nsp: string, receiver: Receiver, replaces: unknown): void {

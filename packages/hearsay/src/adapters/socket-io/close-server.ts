@@ -26,12 +26,16 @@ export function trackAcks(socket: Socket): Interceptor {
  * Closes a socket.io server. A client is disconnected only when it has its acknowledgements, or it would send those
  * events again to another server.
  */
-export async function closeServer(server: Namespace['server'], signal: AbortSignal): Promise<void> {
-  const sockets = [...server['_nsps'].values()].flatMap((nsp) => [...nsp.sockets.values()])
+export async function closeServer(
+  server: Namespace['server'],
+  namespaces: readonly Namespace[],
+  signal: AbortSignal,
+): Promise<void> {
+  const sockets = namespaces.flatMap((nsp) => [...nsp.sockets.values()])
   const isOwed = ({ conn }: Socket): boolean => (owed.get(conn)?.size ?? 0) > 0
   const disconnect = async (socket: Socket): Promise<void> => {
     while (isOwed(socket) && !signal.aborted) await new Promise((resolve) => setTimeout(resolve, POLL_MS))
-    socket['_onclose']('server shutting down')
+    socket['_onclose']?.('server shutting down') // the reason that `server.close()` gives
     socket.conn.close()
   }
   if (sockets.some(isOwed)) await Promise.all(sockets.map(disconnect))

@@ -20,10 +20,10 @@ export interface Socket extends EventEmitter {
   readonly handshake: { readonly sessionStore?: unknown }
   readonly rooms: ReadonlySet<string>
   readonly data: unknown
-  readonly acks: Map<number, unknown>
+  readonly acks?: Partial<Map<number, unknown>>
   /** The client's connection, which its sockets in all namespaces share. */
   readonly conn: { close(): void }
-  _onclose(reason: string): void
+  _onclose?(reason: string): void
 }
 
 /** The parts of socket.io's `Namespace` that the adapter uses. */
@@ -36,10 +36,8 @@ export interface Namespace extends EventEmitter {
     engine?: { close(): void }
     readonly encoder: { encode(packet: Packet): unknown[] }
     readonly _parser: { readonly Decoder: new (options: object) => Decoder }
-    readonly _nsps: ReadonlyMap<string, Namespace>
-    readonly _opts: { readonly connectionStateRecovery?: unknown }
+    readonly _opts?: { readonly connectionStateRecovery?: unknown }
   }
-  _onServerSideEmit(args: unknown[]): void
 }
 
 interface Decoder {
@@ -72,7 +70,14 @@ export class EncodedEvent implements Packet {
 export class PacketCodec {
   readonly #nsp: Namespace
 
+  /** @throws {HearsayError} `ERR_UNSUPPORTED` if the server lacks the private fields that hold its parser. */
   constructor(nsp: Namespace) {
+    const { encoder, _parser: parser }: Partial<Namespace['server']> = nsp.server
+    if (typeof encoder?.encode !== 'function' || typeof parser?.Decoder !== 'function') {
+      const message =
+        'the parser of this version of socket.io cannot be found: upgrade hearsay, or install socket.io@4.8'
+      throw new HearsayError('ERR_UNSUPPORTED', message)
+    }
     this.#nsp = nsp
   }
 
