@@ -1,6 +1,6 @@
 /** hearsay/fastify: ties a node's lifecycle to a Fastify application. */
 import type { FastifyInstance } from 'fastify'
-import { checkValue } from 'hearsay-common'
+import { checkValue, HearsayError } from 'hearsay-common'
 import { checkNode, createProbes, type ManagedNode, type ProbeOptions } from '../../platform/lifecycle/probes.ts'
 import { Shutdown, type ShutdownOptions } from '../../platform/lifecycle/shutdown.ts'
 
@@ -27,7 +27,7 @@ interface Closable {
  * If the application has listened, `app.close()` rejects with `ERR_OUTCOME_UNKNOWN` where `handleShutdown()` would exit
  * with 1.
  *
- * @throws {HearsayError} `ERR_BAD_OPTION`
+ * @throws {HearsayError} `ERR_BAD_OPTION`; `ERR_UNSUPPORTED` if the version of Fastify is not supported.
  * @example
  * const app = (await import('fastify')).fastify()
  * await app.register(fastifyHearsay, { node })
@@ -37,6 +37,11 @@ export async function fastifyHearsay(app: FastifyInstance, options: FastifyHears
   const { node, waitFor, signals = true, ...rest } = options
   checkNode('the option "node" of fastifyHearsay', node)
   checkValue('signals', signals, 'boolean')
+  if (typeof Reflect.get(app, 'onClose') !== 'function')
+    throw new HearsayError(
+      'ERR_UNSUPPORTED',
+      `Fastify ${app.version} lacks onClose(): upgrade hearsay, or use handleShutdown()`,
+    )
   const { live, ready } = createProbes(node, { waitFor })
   for (const [path, probe] of Object.entries({ '/livez': live, '/readyz': ready }))
     app.get(path, { logLevel: 'silent' }, async (_request, reply) => {

@@ -45,17 +45,22 @@ export class FrameworkHandlers {
   watchFastifyRoute(request: object): void {
     const key = Object.getOwnPropertySymbols(request).find(({ description }) => description === 'fastify.context')
     const route = key && (Reflect.get(request, key) as Record<string, unknown> | undefined)
-    if (route === undefined || this.#routes.has(route)) return
+    if (typeof route?.['handler'] !== 'function' || this.#routes.has(route)) return
     this.#routes.add(route)
     route['handler'] = this.#wrap(route['handler'] as FastifyFunction)
     // Routes share their error handlers, each of which inherits from the next outer one.
-    for (let on = route['errorHandler'] as { func?: FastifyFunction }; on?.func; on = Object.getPrototypeOf(on)) {
+    for (
+      let on = route['errorHandler'] as { func?: FastifyFunction };
+      typeof on?.func === 'function';
+      on = Object.getPrototypeOf(on)
+    ) {
       if (!this.#routes.has(on)) on.func = this.#wrap(on.func)
       this.#routes.add(on)
     }
     for (const name of FASTIFY_HOOKS) {
       const hooks = route[name]
-      if (Array.isArray(hooks)) route[name] = hooks.map((hook: FastifyFunction) => this.#wrap(hook))
+      if (Array.isArray(hooks))
+        route[name] = hooks.map((hook) => (typeof hook === 'function' ? this.#wrap(hook) : hook))
     }
   }
 
