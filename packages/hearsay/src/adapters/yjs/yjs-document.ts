@@ -47,6 +47,12 @@ export class YjsDocument {
    */
   #mirror(): Y.Doc {
     const doc = new Y.Doc()
+    // Without this private field, `refuseEdits()` would let later edits get lost without an error.
+    if (Reflect.get(doc, '_transaction') !== null)
+      throw new HearsayError(
+        'ERR_UNSUPPORTED',
+        'this version of Yjs is not supported: upgrade hearsay, or install yjs@13.6',
+      )
     Y.applyUpdate(doc, Y.encodeStateAsUpdate(this.#shared), REMOTE_ORIGIN)
     const unfollow = follow(this.#shared, new WeakRef(doc))
     const attempt = (origin: unknown, step: () => void): void => {
