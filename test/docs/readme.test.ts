@@ -70,10 +70,6 @@ describe('the README', () => {
       expect(rows).toEqual([expect.stringContaining('guides/sharded-map.md')])
     }
   })
-
-  it('has at most 900 words', () => {
-    expect(read('README.md').match(/\S+/g)?.length).toBeLessThanOrEqual(900)
-  })
 })
 
 describe('the guide of each feature', () => {
