@@ -23,7 +23,7 @@ const LOOPBACK = [
   'packages/{hearsay,extras}/src/**/{real-,fake-timers}*.test.ts',
   'packages/agent/src/**/*.test.ts',
   'packages/lab/src/{cli,sweep,workers}/**/*.test.ts',
-  'tools/setup/lock.test.ts',
+  'tools/{ci/run-command,setup/lock}.test.ts',
 ]
 
 /** It keeps five agents and their peers busy, and they miss its deadlines beside other tests. */
@@ -53,7 +53,7 @@ const POSIX = [
   'test/{e2e,release}/**',
   'packages/{agent,lab}/src/{cli,handlers,services,sweep}/**',
   'packages/hearsay/src/platform/special-files.test.ts',
-  'tools/setup/lock.test.ts',
+  'tools/{ci/run-command,setup/lock}.test.ts',
 ]
 
 /** Sources that tests load from `.build`. The agent and the command lines stay with vitest, so that they can be mocked. */

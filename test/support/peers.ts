@@ -112,11 +112,13 @@ export function missingPeer(name: PeerProgram): string {
 /**
  * Downloads the missing peer programs into `.peers`, with `apt-get` and `micromamba`. Needs no root, and installs
  * nothing on the system. A failure is logged; the tests that need the program are then skipped.
+ * `HEARSAY_PEERS` limits the download to the programs that it lists, separated by spaces.
  */
 export function installPeers(log: (text: string) => void): void {
   process.env['PATH'] += delimiter + WRAPPERS // for the tests that run `ip` and `nft` by name
+  const isWanted = (peer: PeerProgram): boolean => process.env['HEARSAY_PEERS']?.split(' ').includes(peer) ?? true
   const install = (peers: readonly PeerProgram[], fetch: (missing: readonly PeerProgram[]) => void): void => {
-    const missing = peers.filter((peer) => findPeer(peer) === undefined)
+    const missing = peers.filter((peer) => isWanted(peer) && findPeer(peer) === undefined)
     if (missing.length === 0) return
     log(`fetching ${missing.join(', ')} into .peers…`)
     try {
@@ -127,7 +129,7 @@ export function installPeers(log: (text: string) => void): void {
   }
   install(DEBIAN_PEERS, fetchFromDebian)
   install(Object.keys(CONDA_PEERS) as PeerProgram[], fetchFromConda)
-  installRedis(log)
+  if (isWanted('redis-server')) installRedis(log)
 }
 
 /** Downloads only Redis, like {@link installPeers}. A Redis on the PATH is not used. */

@@ -1,0 +1,18 @@
+// The program behind `.ci/run` and `.ci/full`. It is plain JavaScript, because it runs before anything is installed.
+import { existsSync } from 'node:fs'
+import { GATE } from './ci/gate.mjs'
+import { npmStage } from './ci/run-command.mjs'
+import { runStages } from './ci/stages.mjs'
+import { at } from './setup/root.mjs'
+
+const FULL = ['test', 'test:full', 'test:interop'].map((suite) => npmStage(suite, ['run', suite]))
+
+// The case studies use real data if it is next to the checkout, and generated data otherwise.
+if (existsSync(at('../shared/data'))) process.env.HEARSAY_DATA ||= at('../shared/data')
+
+// An exit, unlike a signal, ends the processes of the commands that are running.
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => process.exit(1))
+
+const isGate = process.argv[2] === 'gate'
+const print = (line) => process.stdout.write(`${line}\n`)
+process.exitCode = await runStages(isGate ? GATE : FULL, { stopAtFailure: isGate, print })
