@@ -4,7 +4,7 @@ import { nearest } from 'hearsay-common'
 import { installPeers } from '../test/support/peers.ts'
 import { builtScript } from '../test/support/project.ts'
 import { runProgram } from '../test/support/run-program.ts'
-import { CollectingReport, figureLines } from '../test/verify/report.ts'
+import { areTargetsEnforced, CollectingReport, figureLines } from '../test/verify/report.ts'
 import { MAX_SHARD_MS, SHARDS, type Shard } from '../test/verify/shards.ts'
 import { type CheckFile, listChecks, loadCheck } from '../test/verify/suites.ts'
 
@@ -58,6 +58,11 @@ function log(text: string): void {
   process.stderr.write(`${text}\n`)
 }
 
+/** Prints a missed speed target, in the form that GitHub Actions shows in the summary of a run. */
+function warn(text: string): void {
+  process.stdout.write(`::warning::missed a speed target: ${text}\n`)
+}
+
 async function list(files: readonly CheckFile[]): Promise<number> {
   const width = Math.max(...files.map(({ name }) => name.length))
   const lines = await Promise.all(
@@ -108,7 +113,11 @@ async function runShard(name: string, { concurrency, checks }: Shard, signal: Ab
   }
   await Promise.all(Array.from({ length: concurrency }, work))
   const ms = performance.now() - started
-  if (ms > MAX_SHARD_MS) results.failed.push(`${name} (longer than ${MAX_SHARD_MS / 60_000} minutes)`)
+  if (ms > MAX_SHARD_MS) {
+    const problem = `${name} (longer than ${MAX_SHARD_MS / 60_000} minutes)`
+    if (areTargetsEnforced()) results.failed.push(problem)
+    else warn(problem)
+  }
   const outcome = signal.aborted ? 'was interrupted' : results.failed.length > failedBefore ? 'failed' : 'passed'
   process.stdout.write(`shard ${name} ${outcome} after ${(ms / 60_000).toFixed(1)} min\n\n`)
 }
@@ -127,6 +136,7 @@ async function runOne(file: CheckFile, signal: AbortSignal): Promise<Outcome> {
   const seconds = ((performance.now() - started) / 1000).toFixed(1)
   for (const line of figureLines(report.figures)) process.stdout.write(`  ${line}\n`)
   for (const note of report.notes) process.stdout.write(`  note: ${note}\n`)
+  for (const warning of report.warnings) warn(`${check.name}: ${warning}`)
   for (const failure of report.failures) process.stdout.write(`  FAILED: ${failure}\n`)
   if (report.skipped !== undefined) process.stdout.write(`  skipped: ${report.skipped}\n`)
   const outcome = report.passed ? 'passed' : report.failures.length > 0 ? 'failed' : 'skipped'

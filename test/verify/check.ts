@@ -9,6 +9,8 @@ export interface Report {
   note(text: string): void
   /** Records a failure unless `condition` is true. Does not throw, so that one run shows every failure. */
   expect(condition: boolean, message: string): void
+  /** Like `expect`, for a speed that depends on the machine. With `HEARSAY_TARGETS=report`, a miss is only a warning. */
+  target(condition: boolean, message: string): void
   /** Reports the current step. */
   progress(text: string): void
   /** Marks the check as skipped, for example because a peer program is missing. With `CI=true` a skip is a failure. */

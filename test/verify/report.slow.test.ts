@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { inProject } from '../support/project.ts'
 import { CollectingReport, figureLines } from './report.ts'
 import { SHARDS } from './shards.ts'
@@ -35,6 +35,20 @@ describe('a report', () => {
     report.figure('members', 5)
     report.figure('median detection', 1234.56, 'ms')
     expect(figureLines(report.figures)).toEqual(['members                5', 'median detection  1234.6 ms'])
+  })
+
+  it('fails on a missed speed target, unless targets are only reported', () => {
+    onTestFinished(() => void vi.unstubAllEnvs())
+    const missWith = (mode: string): CollectingReport => {
+      vi.stubEnv('HEARSAY_TARGETS', mode)
+      const report = new CollectingReport()
+      report.target(true, 'fast')
+      report.target(false, 'slow')
+      report.expect(false, 'lost')
+      return report
+    }
+    expect(missWith('')).toMatchObject({ failures: ['slow', 'lost'], warnings: [] })
+    expect(missWith('report')).toMatchObject({ failures: ['lost'], warnings: ['slow'] })
   })
 
   it('does not pass with a failed expectation', () => {

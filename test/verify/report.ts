@@ -8,11 +8,18 @@ export interface Figure {
   readonly unit: string
 }
 
+/** Returns whether a missed speed target is a failure. In a release it is only a warning. */
+export function areTargetsEnforced(): boolean {
+  return process.env['HEARSAY_TARGETS'] !== 'report'
+}
+
 /** A report that stores its results in memory and passes progress to a listener. */
 export class CollectingReport implements Report {
   readonly figures: Figure[] = []
   readonly notes: string[] = []
   readonly failures: string[] = []
+  /** The missed speed targets, unless they are enforced. */
+  readonly warnings: string[] = []
   /** The number of expectations checked. */
   expectations = 0
   skipped: string | undefined
@@ -33,6 +40,11 @@ export class CollectingReport implements Report {
   expect(condition: boolean, message: string): void {
     this.expectations++
     if (!condition) this.failures.push(message)
+  }
+
+  target(condition: boolean, message: string): void {
+    if (areTargetsEnforced()) this.expect(condition, message)
+    else if (!condition) this.warnings.push(message)
   }
 
   progress(text: string): void {

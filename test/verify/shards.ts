@@ -6,7 +6,7 @@ export interface Shard {
   readonly checks: readonly string[]
 }
 
-/** A shard fails if it takes longer than this. */
+/** A shard misses its speed target if it takes longer than this. */
 export const MAX_SHARD_MS: number = 30 * 60_000
 
 const shard = (concurrency: number, names: string): Shard => ({ concurrency, checks: names.trim().split(/\s+/) })

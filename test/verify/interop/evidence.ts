@@ -40,8 +40,8 @@ async function compareWithSerf(size: CheckSize, serf: string, report: Report): P
   report.note(`paused: serf ${describeSummary(theirs.paused)}, hearsay ${describeSummary(ours.paused)}`)
   const frozen = ours.paused.median / theirs.paused.median
   report.figure('detection of a paused process, median, hearsay/serf', frozen, `(at most ${MAX_PAUSE_RATIO})`)
-  report.expect(killed <= MAX_KILL_RATIO, `killed: ratio ${killed.toFixed(2)} > ${MAX_KILL_RATIO}`)
-  report.expect(frozen <= MAX_PAUSE_RATIO, `paused: ratio ${frozen.toFixed(2)} > ${MAX_PAUSE_RATIO}`)
+  report.target(killed <= MAX_KILL_RATIO, `killed: ratio ${killed.toFixed(2)} > ${MAX_KILL_RATIO}`)
+  report.target(frozen <= MAX_PAUSE_RATIO, `paused: ratio ${frozen.toFixed(2)} > ${MAX_PAUSE_RATIO}`)
 }
 
 async function shortRestarts(size: CheckSize, report: Report, signal: AbortSignal): Promise<void> {

@@ -29,6 +29,6 @@ export const check: Check = {
     }
     const { residentMiB, cpuPercent } = costs.hearsay
     report.expect(residentMiB > 0 && residentMiB <= MAX_MIB, `${residentMiB.toFixed(0)} MiB`)
-    if (size === 'full') report.expect(cpuPercent <= MAX_CPU_PERCENT, `${cpuPercent.toFixed(1)} % of a core`)
+    if (size === 'full') report.target(cpuPercent <= MAX_CPU_PERCENT, `${cpuPercent.toFixed(1)} % of a core`)
   },
 }

@@ -88,7 +88,7 @@ export const check: Check = {
       }
       const seconds = (performance.now() - startedAt) / 1000
       report.figure(`time (${name})`, seconds, 's')
-      if (size === 'full') report.expect(seconds < MAX_SECONDS, `the searches of ${name} took ${seconds} s`)
+      if (size === 'full') report.target(seconds < MAX_SECONDS, `the searches of ${name} took ${seconds} s`)
     }
   },
 }

@@ -3,6 +3,7 @@ import { measureEchoRate, measurePacketPath } from '../../../bench/node/packet-p
 import { compareCosts } from '../../../bench/node/packet-path/packet-costs.ts'
 import { findPeer, missingPeer } from '../../support/peers.ts'
 import type { Check, CheckSize, Report } from '../check.ts'
+import { areTargetsEnforced } from '../report.ts'
 
 const PLANS = {
   small: { rounds: 1, seconds: 1, rate: 3000, minAnswered: 0 },
@@ -29,7 +30,9 @@ export const check: Check = {
 }
 
 async function checkCost(size: CheckSize, serf: string, report: Report): Promise<void> {
-  const all = await measurePacketPath({ ...PLANS[size], serf, progress: (text) => report.progress(text) })
+  // A machine that cannot keep up with the pings has only missed a speed target.
+  const plan = areTargetsEnforced() ? PLANS[size] : { ...PLANS[size], minAnswered: 0 }
+  const all = await measurePacketPath({ ...plan, serf, progress: (text) => report.progress(text) })
   for (const costs of all) {
     const { baseline, rate } = costs
     const { hearsay, other, ratio } = compareCosts(costs)
@@ -39,7 +42,7 @@ async function checkCost(size: CheckSize, serf: string, report: Report): Promise
     report.figure(`hearsay / ${baseline}`, ratio, `(at most ${limit})`)
     report.expect(hearsay.median > 0, 'the agent used no CPU, so another process may have responded')
     if (size === 'full')
-      report.expect(ratio <= limit, `a ping costs ${ratio.toFixed(2)} times as much as with ${baseline}`)
+      report.target(ratio <= limit, `a ping costs ${ratio.toFixed(2)} times as much as with ${baseline}`)
   }
 }
 
@@ -51,10 +54,10 @@ async function checkFlood(size: CheckSize, report: Report): Promise<void> {
   report.figure('suspicions during the flood', flood.suspicions)
   report.expect(flood.notAlive === 0, `${flood.notAlive} views have a member that is not alive`)
   if (size === 'small') return report.expect(flood.receivedPerSecond > 0, 'nothing was received')
-  report.expect(flood.suspicions === 0, `${flood.suspicions} suspicions during the flood`)
+  report.target(flood.suspicions === 0, `${flood.suspicions} suspicions during the flood`)
   const echoed = await measureEchoRate(FLOODS[size])
   const ratio = echoed / flood.receivedPerSecond
   report.figure('answered by an echo server', echoed, 'packets/s')
   report.figure('echo / hearsay', ratio, `(at most ${RATIO_LIMITS.echo})`)
-  report.expect(ratio <= RATIO_LIMITS.echo, `an echo server handles ${ratio.toFixed(2)} times as many packets`)
+  report.target(ratio <= RATIO_LIMITS.echo, `an echo server handles ${ratio.toFixed(2)} times as many packets`)
 }

@@ -35,7 +35,7 @@ export const check: Check = {
         await followQuickStart(steps, project, { hearsay: tarballs.slice(0, 1), 'hearsay-agent': tarballs })
         const seconds = (performance.now() - started) / 1000
         report.figure(`${page}, with the installation`, seconds, `s (at most ${MAX_SECONDS})`)
-        report.expect(size === 'small' || seconds <= MAX_SECONDS, `${page} takes ${seconds.toFixed()} s`)
+        report.target(size === 'small' || seconds <= MAX_SECONDS, `${page} takes ${seconds.toFixed()} s`)
       }
     } finally {
       rmSync(root, { recursive: true, force: true })

@@ -29,7 +29,7 @@ export const check: Check = {
         if (limit === undefined) continue
         const name = `${comparison.label}, ${comparison.bytes} bytes, hearsay/${baseline}`
         report.figure(name, value, `(at most ${limit})`)
-        report.expect(value <= limit, `${name}: ${value.toFixed(2)} > ${limit}`)
+        report.target(value <= limit, `${name}: ${value.toFixed(2)} > ${limit}`)
       }
     }
   },

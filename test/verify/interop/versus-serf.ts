@@ -24,7 +24,7 @@ export const check: Check = {
       for (const { name, value, limit } of row.ratios) {
         report.figure(`${row.metric}, ${name}, hearsay/serf`, value)
         if (size === 'full')
-          report.expect(value <= limit, `${row.metric}: ${name} ratio ${value.toFixed(2)} > ${limit}`)
+          report.target(value <= limit, `${row.metric}: ${name} ratio ${value.toFixed(2)} > ${limit}`)
       }
     }
     report.figure('events lost by hearsay', figures.hearsay.lostEvents, `of ${plan.events}`)

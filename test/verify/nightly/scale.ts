@@ -47,7 +47,7 @@ async function checkSpeed(report: Report, signal: AbortSignal): Promise<void> {
     report.figure(`${nodes} SWIM nodes, events`, best.eventsPerSecond, 'per CPU s')
     smallest ??= best.eventsPerSecond
     const slowdown = smallest / best.eventsPerSecond
-    report.expect(slowdown <= MAX_SLOWDOWN, `among ${nodes} nodes, an event costs ${slowdown.toFixed(2)} times as much`)
+    report.target(slowdown <= MAX_SLOWDOWN, `among ${nodes} nodes, an event costs ${slowdown.toFixed(2)} times as much`)
     report.expect(new Set(all.map(({ traceHash }) => traceHash)).size === 1, `${nodes} nodes: rounds differ`)
   }
 }
@@ -61,6 +61,6 @@ function checkQueue(report: Report): void {
     if (priorityQueueNs === undefined) return report.skip('g++ is not installed')
     report.figure(`std::priority_queue, ${pending} pending`, priorityQueueNs, 'ns')
     const ratio = wheelNs / priorityQueueNs
-    report.expect(ratio <= limit, `with ${pending} pending the wheel takes ${ratio.toFixed(2)} times as long as C++`)
+    report.target(ratio <= limit, `with ${pending} pending the wheel takes ${ratio.toFixed(2)} times as long as C++`)
   }
 }

@@ -76,7 +76,7 @@ async function checkSpeed(report: Report, signal: AbortSignal): Promise<void> {
   report.progress('10^12 nodes by counts')
   const counts = measureEngine({ nodes: COUNT_NODES, mode: 'push-pull', seed: SEED }, 'counts', 5)
   report.figure('10^12 nodes push-pull by counts', counts.cpuMs, 'ms CPU')
-  report.expect(counts.cpuMs < MAX_COUNT_MS, `10^12 nodes took ${counts.cpuMs.toFixed(0)} ms CPU`)
+  report.target(counts.cpuMs < MAX_COUNT_MS, `10^12 nodes took ${counts.cpuMs.toFixed(0)} ms CPU`)
   report.progress('10^8 nodes by blocks')
   const blocks = measureEngine({ nodes: BLOCK_NODES, mode: 'push-pull', seed: SEED }, 'blocks', 7)
   report.figure('10^8 nodes push-pull by blocks', blocks.cpuMs, 'ms CPU')
@@ -89,5 +89,5 @@ async function checkSpeed(report: Report, signal: AbortSignal): Promise<void> {
   report.figure('C++ -O3 -march=native', reference.native.nsPerNodeRound, 'ns')
   report.figure('hearsay / C++ -O3', ratio, `(at most ${REFERENCE_LIMIT})`)
   report.figure('hearsay / C++ -O3 -march=native', blocks.nsPerNodeRound / reference.native.nsPerNodeRound)
-  report.expect(ratio <= REFERENCE_LIMIT, `10^8 nodes cost ${ratio.toFixed(2)} times what they cost in C++`)
+  report.target(ratio <= REFERENCE_LIMIT, `10^8 nodes cost ${ratio.toFixed(2)} times what they cost in C++`)
 }

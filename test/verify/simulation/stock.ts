@@ -77,6 +77,7 @@ function withPrefix(prefix: string, report: Report): Report {
     figure: (name, value, unit) => report.figure(`${prefix}, ${name}`, value, unit),
     note: (text) => report.note(`${prefix}: ${text}`),
     expect: (condition, message) => report.expect(condition, `${prefix}: ${message}`),
+    target: (condition, message) => report.target(condition, `${prefix}: ${message}`),
     progress: (text) => report.progress(`${prefix}: ${text}`),
     skip: (reason) => report.skip(reason),
   }
