@@ -32,10 +32,17 @@ jobs:
   package:
     needs: pack
     strategy:
+      fail-fast: false
       matrix:
-        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+        # An untried platform blocks nothing. Set `untried` to false once the platform has passed.
+        include:
+          - { runner: ubuntu-24.04, untried: false }
+          - { runner: ubuntu-24.04-arm, untried: true }
     runs-on: ${{ matrix.runner }}
-    timeout-minutes: 15
+    timeout-minutes: 25 # longer than its steps, so that a hang is a failure and not a cancellation
+    continue-on-error: ${{ matrix.untried }}
+    outputs:
+      arm64: ${{ steps.passed.outputs.arm64 }}
     steps:
       - uses: actions/checkout@v4
         with:
@@ -44,17 +51,23 @@ jobs:
         with:
           node-version: '24'
       - run: npm run package
+        timeout-minutes: 15
       - run: sudo apt-get install --yes ./dist/*.deb && /usr/bin/hearsay up --seconds 5
+        timeout-minutes: 5
       - uses: actions/upload-artifact@v4
         with:
           name: release-${{ matrix.runner }}
           path: dist
           overwrite: true
+      - id: passed
+        run: echo "$(dpkg --print-architecture)=passed" >> "$GITHUB_OUTPUT"
 
   # This includes the workflow `test`.
   nightly:
     needs: [pack, package]
     uses: ./.github/workflows/nightly.yml
+    with:
+      targets: report # only correctness blocks a release
 
   # This job may publish, so it installs nothing and runs no code of a dependency.
   npm:
@@ -81,9 +94,9 @@ jobs:
           NPM_TOKEN: ${{ secrets.NPM_TOKEN }} # only for the first release
 
   image:
-    needs: npm
+    needs: [npm, package]
     runs-on: ubuntu-latest
-    timeout-minutes: 40
+    timeout-minutes: 60
     permissions:
       contents: read
       packages: write
@@ -110,12 +123,22 @@ jobs:
           tags: |
             type=semver,pattern={{version}}
             type=semver,pattern={{major}}.{{minor}}
+      # The image includes arm64 only if the arm64 package has passed and this trial build succeeds.
+      - id: arm64
+        if: needs.package.outputs.arm64 == 'passed'
+        continue-on-error: true # untried: set this to false once the step has passed
+        timeout-minutes: 30
+        uses: docker/build-push-action@v6
+        with:
+          context: .
+          file: deploy/Dockerfile
+          platforms: linux/arm64
       - id: build
         uses: docker/build-push-action@v6
         with:
           context: .
           file: deploy/Dockerfile
-          platforms: linux/amd64,linux/arm64
+          platforms: ${{ steps.arm64.outcome == 'success' && 'linux/amd64,linux/arm64' || 'linux/amd64' }}
           tags: ${{ steps.metadata.outputs.tags }}
           labels: ${{ steps.metadata.outputs.labels }}
           provenance: mode=max
@@ -137,6 +160,7 @@ jobs:
       GH_TOKEN: ${{ github.token }}
       GH_REPO: ${{ github.repository }}
     steps:
+      # The pattern matches the artifacts that exist, so a missing arm64 package is left out.
       - uses: actions/download-artifact@v4
         with:
           pattern: release*

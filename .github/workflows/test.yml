@@ -55,11 +55,15 @@ jobs:
   other-systems:
     if: github.event_name != 'pull_request'
     runs-on: ${{ matrix.os }}
-    timeout-minutes: 20
+    timeout-minutes: 35 # longer than its steps, so that a hang is a failure and not a cancellation
+    continue-on-error: ${{ matrix.untried }}
     strategy:
       fail-fast: false
       matrix:
-        os: [macos-latest, windows-latest]
+        # An untried platform blocks nothing. Set `untried` to false once the platform has passed.
+        include:
+          - { os: macos-latest, untried: true }
+          - { os: windows-latest, untried: true }
     defaults:
       run:
         shell: bash # PowerShell would drop the `--`
@@ -69,7 +73,9 @@ jobs:
         with:
           node-version: '22'
       - run: npm start -- --nodes 3 --seconds 20 --json | grep '"type":"all-alive"'
+        timeout-minutes: 10
       - run: npm test
+        timeout-minutes: 20
   image:
     runs-on: ubuntu-latest
     timeout-minutes: 20

@@ -1,10 +1,11 @@
 import { once } from 'node:events'
-import { readdirSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { json } from 'node:stream/consumers'
 import { describe, expect, it, onTestFinished } from 'vitest'
+import { parse } from 'yaml'
 import { VERSION } from '../../packages/agent/src/version.ts'
 import { inProject, PROJECT } from '../support/project.ts'
 import { runProgram } from '../support/run-program.ts'
@@ -16,11 +17,60 @@ interface Upload {
   readonly versions: Readonly<Record<string, { readonly readme: string }>>
 }
 
+/** The parts of a job or a step that these tests read. */
+interface Job {
+  readonly id?: string
+  readonly if?: string
+  readonly env?: object
+  readonly with?: Readonly<Record<string, unknown>>
+  readonly 'continue-on-error'?: unknown
+  readonly strategy?: { readonly matrix: { readonly include?: readonly Readonly<Record<string, unknown>>[] } }
+  readonly steps?: readonly Job[]
+}
+
+function jobsOf(workflow: string): Record<string, Job> {
+  const text = readFileSync(inProject(`.github/workflows/${workflow}.yml`), 'utf8')
+  return (parse(text) as { jobs: Record<string, Job> }).jobs
+}
+
 describe('the workflows', () => {
   it('pass actionlint', async (context) => {
     const files = readdirSync(inProject('.github/workflows')).map((name) => `.github/workflows/${name}`)
     const { code, stdout, stderr } = await runProgram(requirePeer('actionlint', context), files, { cwd: PROJECT })
     expect([code, stdout + stderr]).toEqual([0, ''])
+  })
+})
+
+describe('the release workflow', () => {
+  const release = jobsOf('release')
+  const nightly = jobsOf('nightly')
+
+  it('only reports speed targets', () => {
+    expect(release['nightly']?.with).toEqual({ targets: 'report' })
+    expect(nightly['checks']?.env).toEqual({ HEARSAY_TARGETS: '${{ inputs.targets }}' })
+  })
+
+  it('is blocked by every job, except on an untried platform', () => {
+    const jobs = [release, nightly, jobsOf('test')].flatMap((workflow) => Object.entries(workflow))
+    const optional = jobs.filter(([, job]) => 'continue-on-error' in job)
+    expect(optional.map(([name]) => name)).toEqual(['package', 'other-systems'])
+    for (const [, job] of optional) {
+      expect(job).toMatchObject({ 'continue-on-error': '${{ matrix.untried }}', strategy: { 'fail-fast': false } })
+    }
+    const platforms = optional.flatMap(([, job]) => job.strategy?.matrix.include ?? [])
+    for (const { os, runner, untried } of platforms) {
+      if (untried !== false) expect(os ?? runner).toMatch(/^macos-|^windows-|-arm$/)
+    }
+    const optionalSteps = jobs.flatMap(([, job]) => job.steps ?? []).filter((step) => 'continue-on-error' in step)
+    expect(optionalSteps.map(({ id }) => id)).toEqual(['arm64'])
+  })
+
+  it('publishes without arm64 if that build has failed', () => {
+    const step = (id: string): Job | undefined => release['image']?.steps?.find((one) => one.id === id)
+    expect(step('arm64')?.if).toBe("needs.package.outputs.arm64 == 'passed'")
+    expect(step('build')?.with?.['platforms']).toMatch(/steps\.arm64\.outcome == 'success' .* \|\| 'linux\/amd64'/)
+    expect(release['announce']?.steps?.[0]?.with).toMatchObject({ pattern: 'release*' })
+    expect(JSON.stringify(release['announce'])).not.toContain('arm')
   })
 })
 
