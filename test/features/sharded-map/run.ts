@@ -87,7 +87,10 @@ async function runWorld(seed: number): Promise<Omit<Outcome, 'states'>> {
   )
 }
 
-/** Kills each of three busy members in turn, the instant that the previous one's successor is ready. */
+/**
+ * Kills each of three busy members in turn, the instant that the previous one's successor is ready. New members then leave
+ * while they are still taking their keys over, as in a deploy that is canceled.
+ */
 export async function runKills(seed: number, setup: MapSetup): Promise<[RunOutcome, operations: number]> {
   const random = randomStream(seed, 'kills')
   const net = virtualNetwork({ seed, latency: 20, jitterMs: 10, plugins: mapPlugins(), checkInvariants: true })
@@ -115,6 +118,12 @@ export async function runKills(seed: number, setup: MapSetup): Promise<[RunOutco
       net.crash(node)
       await ready(await start())
       faults.push({ kind: 'crash', client, from, to: from }, { kind: 'reset', from, to: net.now })
+    }
+    for (let count = 0; count < 3; count++) {
+      await start()
+      const { node, workload } = members.at(-1) as (typeof members)[number]
+      await net.sleep(randomInt(random, 600))
+      await workload.leave(() => node.leave())
     }
     await net.sleep(2 * SECOND)
     stop()
