@@ -274,6 +274,46 @@ describe('holding the key', () => {
     await waitUntil('the key is released', () => owner.view.held === 0, { timeoutMs: 3000 })
   })
 
+  type Handler = () => Promise<void>
+  const options = { key: (_: IncomingMessage | FastifyRequest) => 'k' }
+  const FRAMEWORKS: Record<string, (view: View, handler: Handler) => Server | Promise<Server>> = {
+    'node:http'(view, handler) {
+      const forward = forwardToOwner(view, options)
+      return createServer((request, response) => forward(request, response, handler as () => void))
+    },
+    Express: (view, handler) => createServer(express().use(forwardToOwner(view, options)).get('/', handler)),
+    async Fastify(view, handler) {
+      const app = Fastify().addHook('onRequest', forwardToOwner(view, options))
+      await app.get('/', handler).ready()
+      return app.server
+    },
+  }
+
+  it.each(Object.keys(FRAMEWORKS))('lasts for as long as an asynchronous handler of %s runs', async (name) => {
+    const view = new View()
+    const calls: (() => void)[] = []
+    const port = await listen(
+      (await FRAMEWORKS[name]?.(view, () => new Promise((end) => void calls.push(end)))) as Server,
+    )
+    const request = open({ port }).end()
+    await waitUntil('the handler runs', () => calls.length === 1)
+    request.destroy()
+    // This key is released after the longest wait for a handler that gives no sign.
+    const control = await started()
+    control.request.destroy()
+    await waitUntil('the control is released', () => control.owner.view.held === 0)
+    expect(view.held).toBe(1)
+    calls[0]?.()
+    await waitUntil('the key is released', () => view.held === 0)
+  })
+
+  it('ends after timeoutMs if the client leaves a stream whose handler never ends', async () => {
+    const stream = (_: unknown, response: ServerResponse): unknown => new Promise(() => void response.write('event'))
+    const owner = await site(stream, { timeoutMs: 200 })
+    ;(await responseTo(open(owner).end())).destroy()
+    await waitUntil('the key is released', () => owner.view.held === 0)
+  })
+
   it('lasts a while, but not for ever, if the client leaves an endless response', async () => {
     const { owner, request, response } = await started()
     response.write('event')

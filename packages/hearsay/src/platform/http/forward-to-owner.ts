@@ -5,7 +5,9 @@ import { performance, setTimeout, sleep } from 'hearsay-common/node'
 import { packTraceContext, unpackTraceContext } from '../../core/trace-context.ts'
 import type { KeyHold, OpenRing } from '../../features/ring/index.ts'
 import type { Member } from '../../node/api.ts'
+import { isPromise } from '../../node/running-work.ts'
 import { OperationChannel } from '../../plugin-api/operations.ts'
+import { FrameworkHandlers, type Tracked } from '../lifecycle/framework-handlers.ts'
 import { hasBody, readBudget } from './headers.ts'
 import { holdOrLocate, type KeyOwners, trackMembers } from './next-hop.ts'
 import { type Hop, ProxyAgent, relayResponse, sendRequest } from './proxy.ts'
@@ -64,13 +66,16 @@ interface Exchange {
  */
 const IDLE_CONNECTION_MS = 4000
 /**
- * How long this member keeps holding a request's key after the client disconnects. This time must be below 5 s, because
- * the ring takes the key away after 5 s.
+ * How long a request keeps its key after the connection has closed, if its handler returns no promise. Such a handler may
+ * stop without a sign. This time must be below 5 s, because the ring takes a key that must move away after 5 s.
  */
 const ABORT_GRACE_MS = 4000
 
 /** The key that each request holds in a ring, because a request can pass the middleware twice. */
 const HELD_KEYS = new WeakMap<KeyOwners, WeakMap<IncomingMessage, string>>()
+/** The handlers of the requests that hold a key, by request and by response. */
+const HANDLERS = new WeakMap<object, RunningHandlers>()
+let frameworks: FrameworkHandlers | undefined
 const FORWARDS = new OperationChannel('hearsay:forward')
 
 /** The HTTP status for each error code. All other codes map to 503, which means that the request was not executed. */
@@ -104,6 +109,7 @@ export function forwardToOwner<Request extends IncomingMessage | { readonly raw:
 ): ForwardMiddleware<Request> {
   checkArguments(ring, options)
   trackMembers(ring)
+  frameworks ??= new FrameworkHandlers(HANDLERS)
   const { key: keyOf, port = 'http', timeoutMs = 30_000, maxHops = 16, onError } = options
   const agent = new ProxyAgent({ keepAlive: true, timeout: IDLE_CONNECTION_MS })
 
@@ -128,7 +134,9 @@ export function forwardToOwner<Request extends IncomingMessage | { readonly raw:
         const release = (): Promise<void> => result.release().catch((error: HearsayError) => onError?.(error, incoming))
         if (response.destroyed) return await release()
         heldKeys.set(request, key)
-        response.once('close', () => void handlerFinished(response).then(release))
+        const handlers = HANDLERS.get(request) ?? new RunningHandlers()
+        HANDLERS.set(request, handlers).set(response, handlers)
+        response.once('close', () => void handlers.finished(response, timeoutMs).then(release))
         // The handler's later writes do not move with the key, so it must not report success.
         result.signal.addEventListener('abort', () => response.writableEnded || response.destroy())
       }
@@ -141,8 +149,12 @@ export function forwardToOwner<Request extends IncomingMessage | { readonly raw:
       sendError(response, error)
       return onError?.(error, incoming)
     }
-    if (key === undefined || !('runAsHolder' in ring)) next()
-    else (ring as OpenRing).runAsHolder(key, next)
+    const run = (): void => {
+      const result: unknown = next()
+      if (isPromise(result)) void result.finally(HANDLERS.get(request)?.extend()) // a rejection stays unhandled
+    }
+    if (key === undefined || !('runAsHolder' in ring)) run()
+    else (ring as OpenRing).runAsHolder(key, run)
   }
   return (request, response, next) => void handle(request, response, next)
 }
@@ -206,13 +218,26 @@ function forward({ ring, request }: Exchange, { name: member }: Member, hop: Hop
   )
 }
 
-/**
- * Polls until the handler has called `response.end()`, for at most `ABORT_GRACE_MS`. A handler can keep running after
- * its client has disconnected.
- */
-async function handlerFinished(response: ServerResponse): Promise<void> {
-  for (let waitedMs = 0; !response.writableEnded && waitedMs < ABORT_GRACE_MS; waitedMs += 50)
-    await sleep(50, { ref: false })
+/** Counts the promises of a request's handlers. A handler can keep running after its connection has closed. */
+class RunningHandlers implements Tracked {
+  #pending = 0
+
+  extend(): () => void {
+    this.#pending++
+    return () => void this.#pending--
+  }
+
+  onHandled(): void {}
+
+  /**
+   * Polls until the handler has called `response.end()`, or no longer seems to run. The handler of a stream often waits for
+   * an event that never comes once its client has gone, so it gets only `timeoutMs`.
+   */
+  async finished(response: ServerResponse, timeoutMs: number): Promise<void> {
+    const limitMs = (): number => (this.#pending === 0 ? ABORT_GRACE_MS : response.headersSent ? timeoutMs : Infinity)
+    for (let waitedMs = 0; !response.writableEnded && waitedMs < limitMs(); waitedMs += 50)
+      await sleep(50, { ref: false })
+  }
 }
 
 function sendError(response: ServerResponse, { code, message }: HearsayError): void {

@@ -11,6 +11,9 @@ const FASTIFY_HOOKS = [
 /** A handler or hook of Fastify. Its arguments include the request, whose `raw` is the server's request. */
 type FastifyFunction = (...args: ({ readonly raw?: object } | undefined)[]) => unknown
 
+/** What is told of the handlers of one request. */
+export type Tracked = Pick<Exchange, 'extend' | 'onHandled'>
+
 /** The parts of the frameworks' diagnostics messages that are used. */
 interface Message {
   readonly request: object
@@ -20,7 +23,7 @@ interface Message {
 
 /** Adds the promises of Fastify's and Express's handlers to their exchanges. The server's listener returns neither. */
 export class FrameworkHandlers {
-  readonly #exchanges: WeakMap<object, Exchange>
+  readonly #exchanges: WeakMap<object, Tracked>
   readonly #routes = new WeakSet<object>()
   readonly #ends = new WeakMap<Message, (() => void) | undefined>()
   readonly #channels = Object.entries<(message: Message) => unknown>({
@@ -33,7 +36,7 @@ export class FrameworkHandlers {
   }) as [string, (message: unknown) => unknown][]
 
   /** @param exchanges - Maps requests and responses to their exchanges. */
-  constructor(exchanges: WeakMap<object, Exchange>) {
+  constructor(exchanges: WeakMap<object, Tracked>) {
     this.#exchanges = exchanges
     for (const [name, listener] of this.#channels) subscribe(name, listener)
   }
