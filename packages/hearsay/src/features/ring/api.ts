@@ -15,7 +15,8 @@ export interface RingApi {
    * its keys. Keep state that must survive a crash in a sharded map or a database.
    *
    * @param name - 1 to 128 bytes of UTF-8. Names that begin with `map:` belong to sharded maps.
-   * @throws {HearsayError} `ERR_BUSY` if this node already has the ring open; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_BUSY` if this node has the ring open with other options, or has closed it and its aborted
+   *   work is still running; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
    * @example
    * const node = await createNode({ plugins: [ring()] })
    * const counts = new Map<string, number>()

@@ -85,7 +85,7 @@ export abstract class BaseRing<
     const isEligible = mayOwnKeys && hasTags && hasQuorum() && describeIncompatible() === undefined
     this.#hadQuorum ||= hasQuorum()
     if (!this.isStopped) run(() => ownership.setWeight(isEligible && this.phase === 'open' ? this.weight : 0))
-    this.waiters.notify() // the quorum may have changed
+    this.onProgress() // the quorum may have changed
   }
 
   /** Handles a change of the node's lease. Returns whether a term has ended, and with it the right to serve. */

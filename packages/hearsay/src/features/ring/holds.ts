@@ -48,6 +48,11 @@ export class Holds {
     return this.#byKey.keys()
   }
 
+  /** The keys on which any work is running, whether or not it was cut off. */
+  get running(): string[] {
+    return [...this.keys(), ...this.#cutOff.keys()]
+  }
+
   /** Returns whether work that has lost a key is still running. */
   isCutOff(key: string): boolean {
     return this.#cutOff.has(key)

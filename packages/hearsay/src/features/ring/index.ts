@@ -1,4 +1,4 @@
-import { badOption, ByteReader, checkNoOptions } from 'hearsay-common'
+import { badOption, ByteReader, checkNoOptions, HearsayError } from 'hearsay-common'
 import type { Plugin } from '../../node/plugin.ts'
 import { checkOpening, openedWith, reuse } from '../../plugin-api/handle.ts'
 import { type RequestContext, rpc, WHILE_LEAVING } from '../rpc/index.ts'
@@ -40,6 +40,8 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
       const calls = context.use(rpc())
       const registry = context.use(ringRegistry)
       const { mounted } = registry
+      /** The rings that were closed while work could still write to their state. */
+      const closed = new Map<string, OpenRing>()
       const ringOf = (name: string): OpenRing | undefined => {
         const open = registry.get(name)
         return open instanceof OpenRing ? open : undefined
@@ -82,13 +84,24 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
           const settings = ringSettings(context.node, name, options)
           const existing = ringOf(name)
           if (existing !== undefined) return reuse('ring', existing, options) as never
+          if (closed.get(name)?.mayWrite === true) {
+            const problem =
+              'a handler or hold from before it was closed is still running, and could overwrite its state'
+            throw new HearsayError(
+              'ERR_BUSY',
+              `cannot open ring "${name}" again, because ${problem}: end that work first`,
+            )
+          }
+          closed.delete(name)
           const sendLoad = (member: string, load: number): void =>
             context.run(() => mounted.layer.sendLoad(name, member, load))
-          const open = registry.open(
-            name,
-            settings,
-            (base) => new OpenRing(context, { ...base, settings, sendLoad }, options.signal),
-          )
+          const open: OpenRing = registry.open(name, settings, (base) => {
+            const leave = (): void => {
+              if (open.mayWrite) closed.set(name, open)
+              base.leave()
+            }
+            return new OpenRing(context, { ...base, settings, sendLoad, leave }, options.signal)
+          })
           return openedWith(open, options) as never
         },
       }

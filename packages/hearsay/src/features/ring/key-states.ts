@@ -176,7 +176,7 @@ export class KeyStates {
     const changedAt = ageMs === undefined ? undefined : host.elapsed() - ageMs
     const accept = (): unknown => {
       if (changedAt === undefined) this.#changedAt.delete(key)
-      else this.#onChanged(key, changedAt)
+      else this.#setChangedAt(key, changedAt)
       return this.#put(key, bytes, timeout)
     }
     const kept = this.#encoded.get(key)
@@ -251,8 +251,14 @@ export class KeyStates {
     return andThen(writing, () => this.#encoded.get(key) === kept && this.#encoded.delete(key))
   }
 
-  #onChanged(key: string, at: number = this.#ring.host.elapsed()): void {
+  /** A change by work that has lost its key was not acknowledged, so it must not win a conflict as the later one. */
+  #onChanged(key: string): void {
+    const { host, holds, ownership } = this.#ring
     this.#lossy.delete(key)
+    if (ownership.isInTerm && !holds.isCutOff(key)) this.#setChangedAt(key, host.elapsed())
+  }
+
+  #setChangedAt(key: string, at: number): void {
     if (this.#ring.settings.merge !== undefined) return
     this.#changedAt.delete(key)
     this.#changedAt.set(key, at)

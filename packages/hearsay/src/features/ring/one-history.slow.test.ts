@@ -166,13 +166,11 @@ describe('a key in a ring', () => {
   })
 
   it('names a key whose handler never ends, once others wait for it', async () => {
-    const { net, members, ask } = await start(1, () => ({ handle: () => new Promise(() => {}) }))
+    const { members, ask } = await start(1, () => ({ handle: () => new Promise(() => {}) }))
     const warnings: string[] = []
     members[0].node.on('warning', ({ message }) => warnings.push(message))
     expect([await ask(members[0], 'k'), await ask(members[0], 'k')]).toEqual(['ERR_TIMEOUT', 'ERR_TIMEOUT'])
     expect(warnings).toContainEqual(expect.stringContaining('key "k"'))
-    members[0].ring.request('k').catch(() => {})
-    await net.advance(100)
     expect(members[0].node.findings()).toMatchObject([{ code: 'ERR_BUSY', message: expect.stringContaining('"k"') }])
   })
 
@@ -337,6 +335,23 @@ describe('a key in a ring', () => {
     expect(await askAll(a)).toEqual(new Set([1]))
   })
 
+  it.each(['leaves', 'gives its keys up'])(
+    'is handed over by a member that returns without a quorum, and %s',
+    async (how) => {
+      const { net, members, ask } = await start(3, (state) => ({ ...REGISTER(state), requireQuorum: true }), 3)
+      const [a, b] = members
+      const key = KEYS.find((one) => a.ring.owns(one)) as string
+      await ask(b, key, 'kept')
+      net.pause(a.node)
+      await net.advance(30_000)
+      net.resume(a.node)
+      if (how === 'leaves') expect(await net.settle(a.node.leave())).toEqual({ unconfirmed: [] })
+      else a.ring.setWeight(0)
+      await net.advance(30_000)
+      expect(await ask(b, key)).toBe('kept')
+    },
+  )
+
   it('bounds the requests that wait for a hold', async () => {
     const { net, members } = await start(1, (state) => ({ ...REGISTER(state), maxWaiting: 2 }))
     const [{ ring: local }] = members
@@ -388,6 +403,58 @@ describe('work that is cut off', () => {
       expect(await ask(b, key)).toBe(how === 'changed' ? 'new' : undefined)
     },
   )
+
+  it.each(['pause', 'partition'])(
+    'loses against a write of the next owner, if it writes before a %s is over',
+    async (fault) => {
+      const slow: Options = (state: Map<string, unknown>) => ({
+        requireQuorum: true,
+        async handle(key, value) {
+          if (value === 'late') await net.sleep(15_000)
+          return value === undefined ? state.get(key) : void state.set(key, value)
+        },
+      })
+      const { net, members, ask } = await start(3, slow, 3)
+      const [a, b, c] = members
+      const key = KEYS.find((one) => a.ring.owns(one)) as string
+      await ask(b, key, 'old')
+      b.ring.request(key, 'late').catch(() => {})
+      await net.advance(100)
+      if (fault === 'pause') net.block(a.node, 14_900)
+      else net.partition([a.node], [b.node, c.node])
+      await net.advance(10_000)
+      await ask(b, key, 'acknowledged')
+      await net.advance(6000)
+      net.heal()
+      await net.advance(30_000)
+      expect(await ask(b, key)).toBe('acknowledged')
+    },
+  )
+
+  it('leaves no state that it has loaded before its lease ended, although the key had none', async () => {
+    const { net, members, ask } = await start(3, (state) => ({ ...REGISTER(state), requireQuorum: true }), 3)
+    const [a, b, c] = members
+    const key = KEYS.find((one) => a.ring.owns(one)) as string
+    const hold = await net.settle(a.ring.acquire(key))
+    net.partition([a.node], [b.node, c.node])
+    await net.advance(10_000)
+    await net.settle(b.ring.deleteState(key))
+    net.heal()
+    await net.advance(10_000)
+    a.state.set(key, 'stale')
+    await net.settle(Promise.resolve(hold?.release()))
+    expect(await ask(b, key)).toBeUndefined()
+  })
+
+  it('keeps a closed ring from being opened again while it may still write', async () => {
+    const { net, members } = await start(2, REGISTER)
+    const [{ node, ring: closed, state }] = members
+    const hold = await net.settle(closed.acquire(KEYS.find((one) => closed.owns(one)) as string))
+    await net.settle(closed.close())
+    expect(() => node.ring('r', { state })).toThrow(expect.objectContaining({ code: 'ERR_BUSY' }))
+    await net.settle(Promise.resolve(hold?.release()))
+    await net.settle(node.ring('r', { state }).ready())
+  })
 
   const KINDS: Record<string, (state: Map<string, unknown>, delay: () => Promise<void>) => object> = {
     'a Map': () => ({}),

@@ -120,6 +120,11 @@ export class OpenRing extends BaseRing<RingEvents, RingContext> implements Ring 
     return this.context.holds.size > 0
   }
 
+  /** Whether work is running that could change the state. That can outlast the ring. */
+  get mayWrite(): boolean {
+    return this.#states !== undefined && this.context.holds.running.length > 0
+  }
+
   owner(key: string): Member {
     this.#assertRunning()
     return this.#memberOf(this.context.ownership.placement.owner(shardOf(checkString('a key', key))))

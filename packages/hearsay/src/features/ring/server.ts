@@ -36,6 +36,8 @@ interface Borrowers {
 export interface Run extends Call {
   /** Undefined before the handler has started, and after it has ended. */
   startedAt: number | undefined
+  /** Undefined for a hold. */
+  readonly request: RequestContext | undefined
 }
 
 type Admission = Hold | Lender | 'moved' | 'busy' | undefined
@@ -149,9 +151,9 @@ export class RingServer {
     })
   }
 
-  createRun(key: string): Run {
+  createRun(key: string, request?: RequestContext): Run {
     const { settings, node } = this.#ring
-    return { ring: settings.name, key, instance: node.instance, id: ++this.#lastCall, startedAt: undefined }
+    return { ring: settings.name, key, instance: node.instance, id: ++this.#lastCall, startedAt: undefined, request }
   }
 
   /** Call it just before the application gets a key. A run that has been evicted meanwhile no longer has its turn. */
@@ -175,7 +177,7 @@ export class RingServer {
     const { settings, warn } = this.#ring
     const holder = this.queue.holderOf(key)
     if (typeof holder !== 'object' || holder.startedAt === undefined) return undefined
-    if (this.#isOverdue(key)) {
+    if (this.#overdueRun(key) !== undefined) {
       const problem = `a handler or hold has kept key "${key}" for over ${settings.handoffTimeoutMs} ms`
       warn('ERR_BUSY', `${problem}, and other requests wait for it: end it sooner, or set the option "concurrent"`)
     }
@@ -186,17 +188,22 @@ export class RingServer {
       .then((hasEnded) => (hasEnded ? undefined : Promise.reject(cycle)))
   }
 
-  /** Returns the keys whose work has gone on for `handoffTimeoutMs`, although it was cut off or other work waits for it. */
+  /** Returns the keys whose work has gone on for `handoffTimeoutMs`, although it was aborted or other work waits for it. */
   findStuck(): string[] {
     const { host, settings, holds } = this.#ring
-    const blocking = [...holds.keys()].filter((key) => this.queue.waitingFor(key) > 0 && this.#isOverdue(key))
+    const blocking = [...holds.keys()].filter((key) => {
+      const run = this.#overdueRun(key)
+      return run !== undefined && (this.queue.waitingFor(key) > 0 || run.request?.signal.aborted === true)
+    })
     return [...new Set([...holds.cutOffBefore(host.now() - settings.handoffTimeoutMs), ...blocking])]
   }
 
-  #isOverdue(key: string): boolean {
+  #overdueRun(key: string): Run | undefined {
     const { host, settings } = this.#ring
     const holder = this.queue.holderOf(key)
-    return typeof holder === 'object' && host.now() - (holder.startedAt ?? Infinity) > settings.handoffTimeoutMs
+    const isOverdue =
+      typeof holder === 'object' && host.now() - (holder.startedAt ?? Infinity) > settings.handoffTimeoutMs
+    return isOverdue ? holder : undefined
   }
 
   #admitNow(key: string, limits: WaitOptions, borrowAfterMs: number | undefined): Admission | Promise<Admission> {
@@ -273,7 +280,7 @@ export class RingServer {
     const chain = readChain(reader)
     const check = this.checkHolder(key, chain)
     if (check !== undefined) await check
-    const own = this.createRun(key)
+    const own = this.createRun(key, call)
     const admission = this.admit(key, call, isNested ? 0 : Number.POSITIVE_INFINITY, own)
     const hold = isThenable(admission) ? await orNothing(admission) : admission
     if (typeof hold !== 'object' || 'lender' in hold) return this.#refuse(key, hold)

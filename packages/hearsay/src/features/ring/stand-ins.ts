@@ -202,7 +202,8 @@ export class StandIns {
     const remaining = [...rivals].flatMap(([instance, rival]) => (this.#members.has(instance) ? rival : []))
     const doubtful = new Set<number>()
     const outdated: string[] = []
-    for (const key of this.#states.keys()) {
+    // Work that is running may still write what it has read before the absence.
+    for (const key of new Set([...this.#states.keys(), ...holds.running])) {
       const shard = shardOf(key)
       const standIns = gone.filter((one) => remaining.every((rival) => outranks(one.candidate, rival, shard)))
       if (received.has(key) || (standIns.length === 0 && !served.has(shard))) continue
