@@ -275,7 +275,7 @@ describe('holding the key', () => {
   })
 
   type Handler = () => Promise<void>
-  const options = { key: (_: IncomingMessage | FastifyRequest) => 'k' }
+  const options: ForwardOptions<IncomingMessage | FastifyRequest> = { key: () => 'k' }
   const FRAMEWORKS: Record<string, (view: View, handler: Handler) => Server | Promise<Server>> = {
     'node:http'(view, handler) {
       const forward = forwardToOwner(view, options)
