@@ -44,6 +44,11 @@ export class HookRunner {
     this.#timeoutMs = timeoutMs
   }
 
+  /** Whether any hook that changes a key is running. */
+  get isBusy(): boolean {
+    return this.#writing.size > 0
+  }
+
   isWriting(key: string): boolean {
     return this.#writing.has(key)
   }

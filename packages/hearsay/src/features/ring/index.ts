@@ -86,7 +86,7 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
           if (existing !== undefined) return reuse('ring', existing, options) as never
           if (closed.get(name)?.mayWrite === true) {
             const problem =
-              'a handler or hold from before it was closed is still running, and could overwrite its state'
+              'a handler, hold or hook from before it was closed is still running, and could overwrite its state'
             throw new HearsayError(
               'ERR_BUSY',
               `cannot open ring "${name}" again, because ${problem}: end that work first`,

@@ -456,6 +456,24 @@ describe('work that is cut off', () => {
     await net.settle(node.ring('r', { state }).ready())
   })
 
+  it('keeps a closed ring from being opened again while a hook may still delete a key', async () => {
+    const { net, members, askAll } = await start(2, (state) => ({
+      ...REGISTER(state),
+      state: {
+        keys: () => state.keys(),
+        get: (key: string) => state.get(key),
+        set: (key: string, value: never) => state.set(key, value),
+        delete: (key: string) => net.sleep(15_000).then(() => state.delete(key)),
+      },
+    }))
+    const [{ node, ring: closed, state }] = members
+    await askAll(members[0], 1)
+    await net.settle(closed.close())
+    expect(() => node.ring('r', { state })).toThrow(expect.objectContaining({ code: 'ERR_BUSY' }))
+    await net.advance(6000)
+    expect(node.ring('r', { state }).isClosed).toBe(false)
+  })
+
   const KINDS: Record<string, (state: Map<string, unknown>, delay: () => Promise<void>) => object> = {
     'a Map': () => ({}),
     'concurrent handlers': () => ({ concurrent: true }),

@@ -122,7 +122,8 @@ export class OpenRing extends BaseRing<RingEvents, RingContext> implements Ring 
 
   /** Whether work is running that could change the state. That can outlast the ring. */
   get mayWrite(): boolean {
-    return this.#states !== undefined && this.context.holds.running.length > 0
+    const { holds, hooks } = this.context
+    return this.#states !== undefined && (holds.running.length > 0 || hooks.isBusy)
   }
 
   owner(key: string): Member {

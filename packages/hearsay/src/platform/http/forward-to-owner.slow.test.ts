@@ -13,7 +13,7 @@ import { type AddressInfo, connect } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import express, { type Request } from 'express'
-import Fastify, { type FastifyRequest } from 'fastify'
+import Fastify, { type FastifyInstance, type FastifyRequest } from 'fastify'
 import { HearsayError } from 'hearsay-common'
 import { afterEach, describe, expect, it } from 'vitest'
 import { freePorts } from '../../../../../test/support/free-ports.ts'
@@ -276,20 +276,26 @@ describe('holding the key', () => {
 
   type Handler = () => Promise<void>
   const options: ForwardOptions<IncomingMessage | FastifyRequest> = { key: () => 'k' }
+  async function fastify(view: View, addRoute: (app: FastifyInstance) => unknown): Promise<Server> {
+    const app = Fastify()
+    app.addHook('onRequest', forwardToOwner(view, options))
+    addRoute(app)
+    await app.ready()
+    return app.server
+  }
   const FRAMEWORKS: Record<string, (view: View, handler: Handler) => Server | Promise<Server>> = {
     'node:http'(view, handler) {
       const forward = forwardToOwner(view, options)
       return createServer((request, response) => forward(request, response, handler as () => void))
     },
     Express: (view, handler) => createServer(express().use(forwardToOwner(view, options)).get('/', handler)),
-    async Fastify(view, handler) {
-      const app = Fastify().addHook('onRequest', forwardToOwner(view, options))
-      await app.get('/', handler).ready()
-      return app.server
-    },
+    Fastify: (view, handler) => fastify(view, (app) => app.get('/', handler)),
+    "a hook in a Fastify route's first request": (view, handler) =>
+      fastify(view, (app) => app.addHook('onRequest', handler).get('/', () => '')),
+    "Fastify's setNotFoundHandler()": (view, handler) => fastify(view, (app) => app.setNotFoundHandler(handler)),
   }
 
-  it.each(Object.keys(FRAMEWORKS))('lasts for as long as an asynchronous handler of %s runs', async (name) => {
+  it.each(Object.keys(FRAMEWORKS))('lasts for as long as an asynchronous handler runs: %s', async (name) => {
     const view = new View()
     const calls: (() => void)[] = []
     const port = await listen(

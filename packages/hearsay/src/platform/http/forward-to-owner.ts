@@ -136,6 +136,7 @@ export function forwardToOwner<Request extends IncomingMessage | { readonly raw:
         heldKeys.set(request, key)
         const handlers = HANDLERS.get(request) ?? new RunningHandlers()
         HANDLERS.set(request, handlers).set(response, handlers)
+        if ('hijack' in reply) frameworks?.watchFastifyRoute(incoming)
         response.once('close', () => void handlers.finished(response, timeoutMs).then(release))
         // The handler's later writes do not move with the key, so it must not report success.
         result.signal.addEventListener('abort', () => response.writableEnded || response.destroy())

@@ -62,8 +62,9 @@ export class FrameworkHandlers {
     }
     for (const name of FASTIFY_HOOKS) {
       const hooks = route[name]
+      // In place, because the current request may be running through this array.
       if (Array.isArray(hooks))
-        route[name] = hooks.map((hook) => (typeof hook === 'function' ? this.#wrap(hook) : hook))
+        for (const [i, hook] of hooks.entries()) if (typeof hook === 'function') hooks[i] = this.#wrap(hook)
     }
   }
 
