@@ -661,7 +661,7 @@ const OTHER_METHODS = new Set(
   release readyCheck onListener wrapListener closedError untilServing
   peek change count encode waitAtMost warn now assertReachable onStopped conclude markCleared
   handOver stop updateWeight onClaim onProgress flush owner review beforeWrite topic topics broadcast trace
-  onLoss describeMismatch acquireOrBorrow nextChange runAsHolder onLease runLoader describeWait onHandoffProgress checkInvariants revoke revocations proofs publicKeys sendTestMessage`.split(
+  remainingKeys onStop describeOverdue reportKeys acquireOrBorrow nextChange runAsHolder onLease runLoader describeWait checkInvariants revoke revocations proofs publicKeys sendTestMessage`.split(
     /\s+/,
   ),
 )
