@@ -310,14 +310,19 @@ describe('holding the key', () => {
     await waitUntil('the control is released', () => control.owner.view.held === 0)
     expect(view.held).toBe(1)
     calls[0]?.()
+    await sleep(120)
+    if (name === 'node:http') expect(view.held).toBe(1) // a step without a promise may follow
     await waitUntil('the key is released', () => view.held === 0)
   })
 
-  it('ends after timeoutMs if the client leaves a stream whose handler never ends', async () => {
-    const stream = (_: unknown, response: ServerResponse): unknown => new Promise(() => void response.write('event'))
-    const owner = await site(stream, { timeoutMs: 200 })
-    ;(await responseTo(open(owner).end())).destroy()
+  // Fastify's `return reply` never settles once the client has gone.
+  it("ends after timeoutMs, with an error, if the client has gone and the handler's promise never settles", async () => {
+    const owner = await site((): unknown => new Promise(() => {}), { timeoutMs: 200 })
+    const request = open(owner).end()
+    await waitUntil('the key is held', () => owner.view.held === 1)
+    request.destroy()
     await waitUntil('the key is released', () => owner.view.held === 0)
+    expect(owner.errors).toMatchObject([{ code: 'ERR_TIMEOUT' }])
   })
 
   it('lasts a while, but not for ever, if the client leaves an endless response', async () => {

@@ -27,7 +27,7 @@ export interface ForwardOptions<Request = IncomingMessage> {
   /**
    * How long to wait for the start of the response to a forwarded request, in milliseconds. The wait includes the
    * upload and all retries. The same timeout also limits each pause in the response, and the wait for a key to move to
-   * its new owner. Default: 30000.
+   * its new owner. An asynchronous handler keeps its key for this long after its connection has closed. Default: 30000.
    */
   readonly timeoutMs?: number | undefined
   /**
@@ -70,6 +70,7 @@ const IDLE_CONNECTION_MS = 4000
  * stop without a sign. This time must be below 5 s, because the ring takes a key that must move away after 5 s.
  */
 const ABORT_GRACE_MS = 4000
+const POLL_MS = 50
 
 /** The key that each request holds in a ring, because a request can pass the middleware twice. */
 const HELD_KEYS = new WeakMap<KeyOwners, WeakMap<IncomingMessage, string>>()
@@ -137,7 +138,13 @@ export function forwardToOwner<Request extends IncomingMessage | { readonly raw:
         const handlers = HANDLERS.get(request) ?? new RunningHandlers()
         HANDLERS.set(request, handlers).set(response, handlers)
         if ('hijack' in reply) frameworks?.watchFastifyRoute(incoming)
-        response.once('close', () => void handlers.finished(response, timeoutMs).then(release))
+        const onClose = async (): Promise<void> => {
+          const hasFinished = await handlers.finished(response, timeoutMs)
+          await release()
+          const message = `a handler has lost its key, because it still ran ${timeoutMs} ms after its connection had closed: end it sooner, or raise timeoutMs`
+          if (!hasFinished) onError?.(new HearsayError('ERR_TIMEOUT', message), incoming)
+        }
+        response.once('close', () => void onClose())
         // The handler's later writes do not move with the key, so it must not report success.
         result.signal.addEventListener('abort', () => response.writableEnded || response.destroy())
       }
@@ -231,13 +238,16 @@ class RunningHandlers implements Tracked {
   onHandled(): void {}
 
   /**
-   * Polls until the handler has called `response.end()`, or no longer seems to run. The handler of a stream often waits for
-   * an event that never comes once its client has gone, so it gets only `timeoutMs`.
+   * Polls until the handler has called `response.end()`, or has had no pending promise for `ABORT_GRACE_MS`. Returns false
+   * if a promise is still pending after `timeoutMs`. Some never settle once the client has gone, such as Fastify's `reply`.
    */
-  async finished(response: ServerResponse, timeoutMs: number): Promise<void> {
-    const limitMs = (): number => (this.#pending === 0 ? ABORT_GRACE_MS : response.headersSent ? timeoutMs : Infinity)
-    for (let waitedMs = 0; !response.writableEnded && waitedMs < limitMs(); waitedMs += 50)
-      await sleep(50, { ref: false })
+  async finished(response: ServerResponse, timeoutMs: number): Promise<boolean> {
+    for (let waitedMs = 0, idleMs = 0; !response.writableEnded && idleMs < ABORT_GRACE_MS; waitedMs += POLL_MS) {
+      if (this.#pending > 0 && waitedMs >= Math.max(timeoutMs, ABORT_GRACE_MS)) return false
+      idleMs = this.#pending > 0 ? 0 : idleMs + POLL_MS
+      await sleep(POLL_MS, { ref: false })
+    }
+    return true
   }
 }
 
