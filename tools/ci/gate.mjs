@@ -29,7 +29,9 @@ const SIMULATIONS = [
 /** One test for each kind of real process that needs only Node.js. */
 const PROCESSES = [
   'test/verify/loopback/replicas.ts', // library processes on loopback
-  'test/e2e/agent-process.slow.test.ts', // the agent, with its command line and HTTP API
+  'test/e2e/agent-process.slow.test.ts', // the agent, with its command line
+  'packages/agent/src/http/openapi.slow.test.ts', // every route of its HTTP API
+  'packages/agent/src/access/read-only.slow.test.ts', // the permissions of those routes
 ]
 
 /** One test for each kind of real process that needs another program. */
