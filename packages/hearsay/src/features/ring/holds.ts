@@ -6,7 +6,7 @@ export interface Hold {
   readonly isEvictable: boolean
   /** Call it when the work has ended, also if it was cut off. Further calls have no effect. */
   readonly release: () => void
-  /** Whether the work has lost its key, and has been told to stop. */
+  /** Whether the work has lost its key, and has been aborted. */
   isCutOff: boolean
   onCutOff?: (error: HearsayError) => void
   /** Called when the hold no longer keeps its key from moving. */
@@ -23,7 +23,7 @@ interface HoldsOwner {
 }
 
 /**
- * The keys that this node is working on. The ring can tell work to stop, but cannot make it stop. Work that has been cut off
+ * The keys that this node is working on. The ring can abort work, but cannot force it to stop. Work that has been cut off
  * may therefore still write, so its key takes no other work on this node until it has ended.
  */
 export class Holds {

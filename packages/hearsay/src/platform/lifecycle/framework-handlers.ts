@@ -11,7 +11,7 @@ const FASTIFY_HOOKS = [
 /** A handler or hook of Fastify. Its arguments include the request, whose `raw` is the server's request. */
 type FastifyFunction = (...args: ({ readonly raw?: object } | undefined)[]) => unknown
 
-/** What is told of the handlers of one request. */
+/** Receives the start and the end of each handler of one request. */
 export type Tracked = Pick<Exchange, 'extend' | 'onHandled'>
 
 /** The parts of the frameworks' diagnostics messages that are used. */
