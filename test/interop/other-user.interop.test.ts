@@ -7,6 +7,7 @@ import { afterAll, beforeEach, describe, expect, it } from 'vitest'
 import { isSameUser } from '../../packages/agent/src/access/same-user.ts'
 import { readTokenFile } from '../../packages/agent/src/access/token-files.ts'
 import { type AgentOptions, createAgent } from '../../packages/agent/src/index.ts'
+import { createNode } from '../../packages/hearsay/src/index.ts'
 import { type ProgramResult, runProgram } from '../support/run-program.ts'
 import { forbiddenSkip, requirePeer } from '../support/skips.ts'
 
@@ -79,6 +80,30 @@ describe('another OS user', () => {
     const token = join(paths.tokenDir, readdirSync(paths.tokenDir)[0] ?? '')
     for (const file of [token, paths.keyring, join(paths.dataDir, 's', 'records.mdb')])
       expect((await asOtherUser(['cat', file], { LC_ALL: 'C' })).stderr).toContain('Permission denied')
+  })
+
+  // regression: other-user-rewrites-sessions-of-a-default-node
+  it.for([undefined, join(shared, 'private')])('cannot join a node without settings (%#)', async (dataDir) => {
+    await using node = await createNode({ dataDir })
+    await node.ready()
+    const library = new URL('../../packages/hearsay/dist/index.js', import.meta.url)
+    const code = `const node = await (await import('${library}')).createNode({ bind: '127.0.0.1:0' })
+      console.log(JSON.stringify(await node.join('${node.address}')))
+      await node.close()`
+    const { stdout } = await asOtherUser([...MAY_READ_CHECKOUT, process.execPath, '--input-type=module', '-e', code])
+    expect(JSON.parse(stdout)).toMatchObject({ joined: [], failed: [{ address: node.address }] })
+    if (dataDir === undefined) return
+    expect((await asOtherUser(['cat', join(dataDir, 'key')], { LC_ALL: 'C' })).stderr).toContain('Permission denied')
+  })
+
+  // regression: planted-file-becomes-a-session
+  it('cannot plant a data directory, or a key in one', async () => {
+    const dataDir = join(shared, 'planted-data')
+    await asOtherUser(['mkdir', '-m', '700', dataDir])
+    await expect(createNode({ dataDir })).rejects.toThrow(`run "chown -R 0 ${dataDir}"`)
+    await asOtherUser(['touch', join(dataDir, 'key')])
+    chownSync(dataDir, 0, 0)
+    await expect(createNode({ dataDir })).rejects.toThrow(`belongs to user ${OTHER_USER}`)
   })
 
   it('cannot plant a token directory, but root trusts one that it has given to a service', async () => {

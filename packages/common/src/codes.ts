@@ -159,7 +159,7 @@ export interface Codes {
    */
   ERR_FORBIDDEN: 'http'
   /**
-   * A peer, a durable folder or the agent's data directory belongs to another datacenter or cluster.
+   * A peer, a durable folder or a data directory belongs to another datacenter or cluster.
    * Remedy: Correct the datacenter or the seeds of the node that is wrong, and remove failed members whose address it
    * has taken. For data, the message has the commands that discard or adopt it.
    */
@@ -364,7 +364,8 @@ export interface Codes {
    */
   ERR_NO_ROUTE: 'http'
   /**
-   * The node has not joined a cluster, because no seed answers or accepts it.
+   * The node has not joined a cluster, because no seed answers or accepts it, or it cannot join the other processes of
+   * its data directory.
    * Remedy: Check that a seed is reachable, with the same key and label. If no cluster is running, call
    * `node.bootstrap()` or run `hearsay bootstrap` on one node.
    */

@@ -12,6 +12,7 @@ import { snapshot, type SnapshotOptions } from '../features/snapshot/index.ts'
 import { topics, type RetentionOptions } from '../features/topics/index.ts'
 import type { BaseNodeOptions } from '../node/api.ts'
 import type { AnyPlugin } from '../node/plugin.ts'
+import { dataDirectory } from '../plugin-api/data-directory.ts'
 import { rendezvous } from '../replication/rendezvous/index.ts'
 
 /** The options of `createNode()` that configure the default plugins. */
@@ -79,5 +80,6 @@ export function defaultPlugins(options: DefaultPluginOptions & BaseNodeOptions):
     reputation(options.reputation),
     rpc(),
     evidence(),
+    ...(options.dataDir === undefined ? [] : [dataDirectory]),
   ]
 }

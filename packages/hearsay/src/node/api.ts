@@ -134,7 +134,8 @@ export type Dialect = 'serf' | 'memberlist' | 'alertmanager'
 export interface BaseNodeOptions {
   /**
    * The node's name: 1 to 128 bytes, unique in the cluster. Default: the host name followed by the advertised port, as
-   * in `web-1-7947`. The port is omitted if it is the default port, 7946.
+   * in `web-1-7947`. The port is omitted if it is the default port, 7946. With `dataDir`, the name also has the
+   * advertised IP address, unless that is a loopback address.
    */
   readonly name?: string | undefined
   /**
@@ -160,7 +161,8 @@ export interface BaseNodeOptions {
   readonly tags?: Readonly<Record<string, string>> | undefined
   /**
    * The cluster's AES-GCM encryption key: 16, 24 or 32 bytes, raw or as base64. If you pass several keys, the first is
-   * used to encrypt, and any of them can decrypt. Default: no encryption.
+   * used to encrypt, and any of them can decrypt. Default: no encryption, except that a node without network settings
+   * makes a private key, which only its workers and the processes of its `dataDir` share.
    */
   readonly key?: string | Uint8Array | readonly (string | Uint8Array)[] | undefined
   /**
@@ -168,6 +170,14 @@ export interface BaseNodeOptions {
    * label. Serf 0.9 does not support labels.
    */
   readonly label?: string | undefined
+  /**
+   * The directory in which sharded maps are stored. The processes that share a data directory form one cluster, without
+   * `join`. A process that cannot join the others is not ready.
+   *
+   * The directory is created if it is missing, but its parent must exist. It must be on a local disk, belong to this user,
+   * and not be writable by other users. Requires the `lmdb` package. Default: none.
+   */
+  readonly dataDir?: string | undefined
   /** The timing preset for the failure detector and gossip. Default: `'lan'`. */
   readonly profile?: ProfileName | undefined
   /**

@@ -26,6 +26,7 @@ import type { ClosingHandles, Drain } from './leave.ts'
 import type { SerfLayer, SwimLayer } from './membership-layers.ts'
 import type { NodeSettings } from './settings.ts'
 import type { ClusterId } from './startup/cluster-id.ts'
+import type { StartGate } from './startup/seeds.ts'
 import type { Trust } from './trust.ts'
 
 /**
@@ -319,6 +320,8 @@ export interface PluginMembership {
   setFormerMembers(members: ReadonlyMap<string, string>, hasMoved?: boolean): void
   /** @internal Adds a source of addresses. It makes this node a seed only if it has no others. Call it during `setup`. */
   addSeeds(source: SeedSource): void
+  /** @internal Delays the node's start-up. Call it during `setup`. The gate may call {@link addSeeds} until it is passed. */
+  setStartGate(gate: StartGate): void
   /**
    * Hides a member from this node's protocols, or makes it visible again. Protocols that set `bypassesQuarantine` still
    * see the member. The member stays hidden even if it restarts. Do not call this method from a layer's handler.

@@ -50,7 +50,11 @@ export interface NodeSettings {
    * encrypted.
    */
   readonly keys: readonly Uint8Array[] | undefined
+  /** @internal Whether the node has made its own key. Such a key does not identify a cluster. */
+  readonly isKeyPrivate?: boolean
   readonly label: string | undefined
+  /** The data directory. Undefined if the node has none. */
+  readonly dataDir: string | undefined
   readonly dialect: Dialect
   readonly admission: boolean
   readonly compress: boolean
@@ -74,6 +78,7 @@ export const BASE_OPTION_RULES: Rules<BaseNodeOptions> = {
   tags: 'object',
   key: ['string', 'object', 'array'],
   label: 'string',
+  dataDir: 'string',
   profile: 'string',
   pauseToleranceMs: DURATION,
   swim: 'object',
@@ -103,6 +108,7 @@ export function nodeSettings(options: BaseNodeOptions, defaultName: string): Nod
   const { dialect = 'serf', pauseToleranceMs = options.swim?.pauseToleranceMs } = options
   const tags = { ...options.tags }
   packTags(tags)
+  if (options.dataDir === '') throw badOption('dataDir is empty: set it to the path of a directory, or omit it')
   return {
     name: checkName(options.name ?? defaultName),
     join: [options.join ?? []].flat(),
@@ -110,6 +116,7 @@ export function nodeSettings(options: BaseNodeOptions, defaultName: string): Nod
     tags,
     keys: options.key === undefined ? undefined : keyList(options.key).map(parseKey),
     label: checkLabel(options.label),
+    dataDir: options.dataDir,
     dialect,
     admission: options.admission ?? true,
     compress: options.compress ?? true,

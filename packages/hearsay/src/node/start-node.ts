@@ -195,7 +195,7 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
     this.#clusterId = new ClusterId({
       instance: this.#instance,
       label,
-      keyring: this.#keyring,
+      keyring: settings.isKeyPrivate === true ? undefined : this.#keyring,
       seeds: () =>
         this.#seeds.sources
           .slice(0, settings.join.length)
@@ -409,7 +409,7 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
 
   #isStandalone(): boolean {
     const { host } = parseAddress(this.address)
-    const hasWorkers = this.#seeds.sources.length > 0
+    const hasWorkers = this.#seeds.sources.length > 0 || this.#settings.dataDir !== undefined
     const isOwn = (member: Member): boolean => member.self || (hasWorkers && member.host === host)
     return this.#settings.join.length === 0 && this.members().every(isOwn)
   }
@@ -624,6 +624,7 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
         resolve: (host, port) => network.resolve(host, port),
         setFormerMembers: (members, hasMoved = false) => void (this.#seeds.former = { members, hasMoved }),
         addSeeds: (source) => void this.#seeds.sources.push(source),
+        setStartGate: (gate) => void (this.#seeds.gate = gate),
         exclude: (name, isExcluded) => this.#layers.run(() => this.#directory.exclude(name, isExcluded)),
         onExcluded: (listener) => void this.#directory.exclusionListeners.push(listener),
         isExcluded: (peer) => this.#directory.isExcluded(peer),

@@ -1,6 +1,6 @@
 import { networkInterfaces } from 'node:os'
 import { crc32 } from 'node:zlib'
-import { assertNotAborted, isLoopback, type NodeWarning, parseAddress, parseIp } from 'hearsay-common'
+import { assertNotAborted, type NodeWarning, parseAddress } from 'hearsay-common'
 import { detached } from 'hearsay-common/io'
 import { setCrc32 } from '../codec/index.ts'
 import { setSha256 } from '../core/sha256.ts'
@@ -10,8 +10,9 @@ import type { HearsayNode } from '../assembly/plan-node.ts'
 import { defaultAdvertiseAddress, resolveAdvertiseAddress } from './advertise-address.ts'
 import { applicationId, mayHaveMembers, membersMarker, WorkerSeedSource } from './local-peers.ts'
 import { nativeSha256 } from './node-crypto.ts'
-import { checkNodeOptions, type NodeOptions, planSocketNode } from './options.ts'
+import { checkNodeOptions, isLoopbackHost, type NodeOptions, planSocketNode } from './options.ts'
 import type { PacketFilter } from './packet-filter.ts'
+import { prepareDataDir, privateKey } from './private-data.ts'
 import { defaultName, replicaOptions } from './replicas.ts'
 import { SocketHost } from './socket-host.ts'
 
@@ -26,11 +27,16 @@ const CODES = [
   'ERR_UNDECODABLE',
   'ERR_BAD_OPTION',
   'ERR_MAP_FILE',
+  'ERR_KEYS_LOST',
+  'ERR_UNAVAILABLE',
+  'ERR_DISK_FULL',
+  'ERR_FILE',
+  'ERR_FOREIGN_CLUSTER',
 ]
 
 /**
  * Returns a plugin that passes warnings to `process.emitWarning()`. It reports only the codes in `CODES`, and each code
- * only once. The plugin stays silent if the application has a logger or a `warning` listener.
+ * only once, apart from every loss of keys. The plugin stays silent if the application has a logger or a `warning` listener.
  */
 function processWarnings(): Plugin {
   return {
@@ -39,8 +45,9 @@ function processWarnings(): Plugin {
       const { node, settings } = context
       const unreported = new Set(settings.logger === undefined ? CODES : [])
       const report = ({ code, message }: NodeWarning): void => {
-        if (node.listenerCount('warning') === 0 && unreported.delete(code))
-          process.emitWarning(`node ${node.name}: ${message}`, { type: 'HearsayWarning', code })
+        if (node.listenerCount('warning') > 0 || !unreported.has(code)) return
+        if (code !== 'ERR_KEYS_LOST') unreported.delete(code)
+        process.emitWarning(`node ${node.name}: ${message}`, { type: 'HearsayWarning', code })
       }
       context.onEvent((event) => {
         if (event.type === 'warning') report(event.warning)
@@ -64,7 +71,9 @@ function processWarnings(): Plugin {
  *   `ERR_TOO_LARGE` for an invalid option; `ERR_INSECURE_BIND` for a non-loopback address without a key;
  *   `ERR_NO_ADVERTISE` if it is unclear which address to advertise; `ERR_PORT_IN_USE`;
  *   `ERR_MISSING_DEPENDENCY` for an `mdns:` seed without the `multicast-dns` package; `ERR_ABORTED`; `ERR_NO_SUCH_FILE`,
- *   `ERR_DISK_FULL` or `ERR_FILE` if the `keyring` file is not accessible.
+ *   `ERR_DISK_FULL` or `ERR_FILE` if the `keyring` file is not accessible. For `dataDir`: `ERR_FILE` if another user
+ *   could write to it, `ERR_FOREIGN_CLUSTER` if it was written with another label or key, `ERR_UNSUPPORTED` if a newer
+ *   version has written it, and `ERR_MISSING_DEPENDENCY` without the `lmdb` package.
  * @example
  * const a = await createNode({ name: 'a', bind: '127.0.0.1:7946' })
  * const b = await createNode({ name: 'b', bind: '127.0.0.1:7947', join: a.address })
@@ -83,30 +92,40 @@ export async function openNode<const P extends readonly AnyPlugin[] = []>(
   packetFilter?: PacketFilter,
 ): Promise<HearsayNode<P>> {
   assertNotAborted(options.signal)
-  const { plan, seeds, ...checked } = checkNodeOptions(options)
+  const { plan, seeds, isKeyPrivate, ...checked } = checkNodeOptions(options)
+  const dataDir = options.dataDir === undefined ? undefined : await prepareDataDir(options.dataDir)
   const advertise = await (checked.advertise === undefined
     ? defaultAdvertiseAddress(checked.bind, seeds)
     : resolveAdvertiseAddress(checked.bind, checked.advertise))
   const { bind, portCount } = checked
   const application = portCount > 1 || (bind.port === 0 && options.bind === undefined) ? applicationId() : undefined
+  const secret = isKeyPrivate ? await privateKey(dataDir, application !== undefined) : undefined
   // Only this machine can have such a node as a seed.
-  const isPrivate = plan.settings.join.length === 0 && bind.port > 0 && isLoopbackHost(advertise.host)
-  const isMarked = isPrivate && portCount === 1
-  const isAddressNew = bind.port === 0 || (isMarked ? !mayHaveMembers(bind) : isPrivate && application !== undefined)
+  const isLocalSeed = plan.settings.join.length === 0 && bind.port > 0 && isLoopbackHost(advertise.host)
+  const isMarked = isLocalSeed && portCount === 1
+  const isAddressNew = bind.port === 0 || (isMarked ? !mayHaveMembers(bind) : isLocalSeed && application !== undefined)
   const sockets = { ...checked, advertise, isAddressNew }
   setSha256(nativeSha256)
   setCrc32(crc32)
   const host = await detached(() => SocketHost.open(sockets, plan.settings.swim.streamTimeoutMs, packetFilter))
   const address = host.network.book.describe(host.network.self)
-  const workers = application === undefined ? undefined : new WorkerSeedSource(application, [bind, options.label])
+  const group = [bind, options.label, ...(isKeyPrivate ? ['private'] : [])]
+  const workers =
+    application === undefined || dataDir !== undefined ? undefined : new WorkerSeedSource(application, group)
   const isShared = portCount > 1 || workers !== undefined
   const own = isShared ? replicaOptions(options, advertise.port || bind.port, address, seeds, workers) : options
   // The ports of two applications can alternate, and their members must not take each other for their own.
-  const name = defaultName(address, plan.settings.join.length === 0 ? application : undefined)
-  const { settings, plugins } = planSocketNode(own, name)
+  const name = defaultName(address, plan.settings.join.length === 0 ? application : undefined, dataDir !== undefined)
+  const { settings, plugins } = planSocketNode({ ...own, dataDir, key: secret?.key ?? own.key }, name)
   return (await startNode(host, {
-    settings,
-    plugins: [processWarnings(), loopbackWarning(), ...(isMarked ? [membersMarker(bind)] : []), ...plugins],
+    settings: { ...settings, isKeyPrivate },
+    plugins: [
+      processWarnings(),
+      loopbackWarning(),
+      ...(secret?.plugins ?? []),
+      ...(isMarked ? [membersMarker(bind)] : []),
+      ...plugins,
+    ],
   })) as HearsayNode<P>
 }
 
@@ -128,11 +147,6 @@ function loopbackWarning(): Plugin {
 
 function isLoopbackAddress(address: string): boolean {
   return isLoopbackHost(parseAddress(address, 0).host)
-}
-
-function isLoopbackHost(host: string): boolean {
-  const ip = parseIp(host)
-  return ip !== undefined && isLoopback(ip)
 }
 
 function isLocal(address: string): boolean {

@@ -12,7 +12,7 @@ import type { Plugin } from '../node/plugin.ts'
 import { discoveryError } from './discovery/discovery-error.ts'
 
 /** How often a worker checks that a cleanup of temporary files has not removed its file. */
-const CHECK_MS = 1000
+export const CHECK_MS = 1000
 /** The warnings about the packets of another cluster. */
 const FOREIGN_CODES = ['ERR_FOREIGN_LABEL', 'ERR_WRONG_KEY', 'ERR_ENCRYPTED', 'ERR_NOT_ENCRYPTED']
 
@@ -126,7 +126,7 @@ function membersFile({ host, port }: HostPort): string {
 }
 
 /** A container with a read-only file system still has `/dev/shm`. @throws If there is no folder that only this user can change. */
-function privateFolder(): string {
+export function privateFolder(): string {
   const user = process.getuid?.()
   let failure: unknown
   for (const parent of [tmpdir(), '/dev/shm']) {

@@ -29,6 +29,9 @@ export interface SocketOptions {
   /**
    * The address to listen on, as `host:port` with a numeric host. Port 0 picks a free port. Default:
    * `'127.0.0.1:7946'` with `join`, `advertise`, `portCount` or `snapshot`, and otherwise a free port on loopback.
+   *
+   * A node with none of these options is private, unless it has `key`, `keyring`, `tls` or `insecure`: it makes its own
+   * key, so other nodes cannot join it by its address. So is a node with `dataDir`, a non-loopback `bind` and no `join`.
    */
   readonly bind?: string | undefined
   /**
@@ -36,8 +39,8 @@ export interface SocketOptions {
    * one configuration. Each node binds the first free port, and then joins the others. If
    * the bound port is N above the starting port, N is also added to the advertised port.
    *
-   * Default: 64 in a `node:cluster` worker or under pm2. Also 64 if the node has no `name` and one of its seeds has the
-   * same port as `bind`. Otherwise 1.
+   * Default: 64 with `dataDir`, in a `node:cluster` worker or under pm2. Also 64 if the node has no `name` and one of its
+   * seeds has the same port as `bind`. Otherwise 1.
    */
   readonly portCount?: number | undefined
   /**
@@ -88,6 +91,8 @@ export interface SocketSettings {
 /** Validated {@link NodeOptions}. */
 export interface CheckedOptions extends Omit<SocketSettings, 'advertise'> {
   readonly plan: NodePlan
+  /** Whether no setting lets other nodes in, so that the node makes its own key. */
+  readonly isKeyPrivate: boolean
   /** The address to advertise. Undefined if the node must detect its address. */
   readonly advertise: HostPort | undefined
   /** The seeds that are addresses or host names, rather than discovery sources. */
@@ -120,13 +125,24 @@ export function checkNodeOptions(options: NodeOptions<readonly AnyPlugin[]>): Ch
   const transport = checkTransport(options)
   const tls = options.tls && checkTls(options.tls)
   const isEncrypted = plan.settings.keys !== undefined || (tls !== undefined && transport !== 'udp+tcp')
-  assertSecureBind(bind, isEncrypted, options.insecure ?? false)
+  const hasAccessSettings =
+    isEncrypted || tls !== undefined || options.insecure === true || plan.settings.join.length > 0
+  const isContainer = options.dataDir !== undefined && !isLoopbackHost(bind.host)
+  const isKeyPrivate = !hasAccessSettings && (isContainer || (options.bind === undefined && !needsPort))
+  assertSecureBind(bind, isEncrypted || isKeyPrivate, options.insecure ?? false)
   const seeds = plan.settings.join
     .filter((seed) => parseSeedSource(seed, DEFAULT_PORT) === undefined)
     .map((seed) => parseAddress(seed, DEFAULT_PORT))
   const advertise =
     options.advertise === undefined ? undefined : checkAdvertise(parseAddress(options.advertise, bind.port))
-  return { plan, bind, portCount: checkPortCount(options, bind, advertise, seeds), advertise, seeds, transport, tls }
+  const portCount = checkPortCount(options, bind, advertise, seeds)
+  return { plan, isKeyPrivate, bind, portCount, advertise, seeds, transport, tls }
+}
+
+/** Returns whether a host is a numeric loopback address. */
+export function isLoopbackHost(host: string): boolean {
+  const ip = parseIp(host)
+  return ip !== undefined && isLoopback(ip)
 }
 
 /** Like `planNode()`, for options that include {@link SocketOptions}. */
@@ -135,7 +151,7 @@ export function planSocketNode(options: NodeOptions<readonly AnyPlugin[]>, defau
 }
 
 function checkPortCount(
-  { portCount, name }: NodeOptions<readonly AnyPlugin[]>,
+  { portCount, name, dataDir }: NodeOptions<readonly AnyPlugin[]>,
   bind: HostPort,
   advertise: HostPort | undefined,
   seeds: readonly HostPort[],
@@ -144,7 +160,7 @@ function checkPortCount(
   if (portCount === undefined) {
     const isWorker = applicationId() !== undefined
     const isReplica = name === undefined && seeds.some(({ port }) => port === bind.port)
-    return isWorker || isReplica ? Math.min(SHARED_PORT_COUNT, max) : 1
+    return isWorker || isReplica || dataDir !== undefined ? Math.min(SHARED_PORT_COUNT, max) : 1
   }
   if (Number.isInteger(portCount) && portCount >= 1 && portCount <= max) return portCount
   throw badOption(`portCount is ${portCount}, but must be an integer from 1 to ${max} if the port is ${bind.port}`)

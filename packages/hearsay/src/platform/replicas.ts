@@ -3,7 +3,7 @@ import { formatHostPort, type HostPort, parseAddress } from 'hearsay-common'
 import type { SeedSource } from '../host/seed-source.ts'
 import type { AnyPlugin, Plugin } from '../node/plugin.ts'
 import { DEFAULT_PORT } from '../node/settings.ts'
-import type { NodeOptions } from './options.ts'
+import { isLoopbackHost, type NodeOptions } from './options.ts'
 
 type AnyNodeOptions = NodeOptions<readonly AnyPlugin[]>
 
@@ -17,8 +17,10 @@ const SEARCH = { timeoutMs: 1000, pauseMs: 15_000 } as const
  * Returns the default name for a node with the given advertised address. Nodes on different ports of a host get
  * different names.
  */
-export function defaultName(address: string, application?: string): string {
-  const { port } = parseAddress(address)
+export function defaultName(address: string, application?: string, hasDataDir = false): string {
+  const { host, port } = parseAddress(address)
+  // The containers that share a data directory can have the same host name and port.
+  if (hasDataDir && !isLoopbackHost(host)) return `${hostname()}-${host.replaceAll(/[.:]/g, '-')}-${port}`
   if (application !== undefined) return `${hostname()}-${application.slice(0, 6)}-${port}`
   return port === DEFAULT_PORT ? hostname() : `${hostname()}-${port}`
 }
@@ -29,7 +31,7 @@ export function defaultName(address: string, application?: string): string {
  * @param firstPort - The first advertised port of the range.
  * @param address - The address that this replica advertises.
  * @param fixedSeeds - The seeds that are addresses or host names.
- * @param workers - Finds the other replicas. Without it, the replica on the first port is the seed for the others.
+ * @param workers - Finds the other replicas. Without it or a data directory, the replica on the first port is the seed.
  */
 export function replicaOptions(
   shared: AnyNodeOptions,
@@ -41,9 +43,10 @@ export function replicaOptions(
   const { host, port } = parseAddress(address)
   const seeds = [shared.join ?? []].flat()
   const isFirst = port === firstPort
-  const mayStart = seeds.length === 0 && workers === undefined
+  const isFirstSeed = workers === undefined && shared.dataDir === undefined
+  const mayStart = seeds.length === 0 && isFirstSeed
   const hosts = mayStart ? [{ host, port: firstPort }] : fixedSeeds.filter((seed) => seed.port === firstPort)
-  const local = workers === undefined && !isFirst ? [formatHostPort(host, firstPort)] : []
+  const local = isFirstSeed && !isFirst ? [formatHostPort(host, firstPort)] : []
   const finder: Plugin = {
     name: 'workers',
     setup({ membership }) {

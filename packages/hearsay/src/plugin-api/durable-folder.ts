@@ -3,7 +3,7 @@ import type { ClosableStorage } from '../host/host.ts'
 import { type ClusterStamp, toStamp } from '../node/startup/cluster-id.ts'
 import type { Plugin } from '../node/plugin.ts'
 import type { Context } from './context.ts'
-import { fileWriter, readJson, writeSecretJson } from './json-file.ts'
+import { type FileWriter, fileWriter, readJson, writeSecretJson } from './json-file.ts'
 
 /** The file in a durable folder that names its cluster. */
 const CLUSTER_FILE = 'cluster.json'
@@ -16,7 +16,12 @@ export function awaitsCluster(context: Context, folder: string, file: string = C
   return saved !== undefined && context.clusterId.hasMoved(saved)
 }
 
-function readStamp({ host: { files } }: Context, folder: string, file: string): ClusterStamp | undefined {
+/** Returns the cluster that has written a folder, or undefined if that is unknown. */
+export function readStamp(
+  { host: { files } }: Context,
+  folder: string,
+  file: string = CLUSTER_FILE,
+): ClusterStamp | undefined {
   try {
     return toStamp(readJson(files, `${folder}/${file}`, undefined))
   } catch {
@@ -28,26 +33,35 @@ function readStamp({ host: { files } }: Context, folder: string, file: string): 
  * Resolves unless another cluster has written a folder.
  * @throws {HearsayError} `ERR_FOREIGN_CLUSTER`, or `ERR_TIMEOUT` if the node has moved and cannot join.
  */
-async function admitFolder(context: Context, folder: string, file = CLUSTER_FILE): Promise<void> {
+export async function admitFolder(context: Context, folder: string, file: string = CLUSTER_FILE): Promise<void> {
   const { node, clusterId } = context
   const saved = readStamp(context, folder, file)
   if (saved === undefined) return
   const admission = clusterId.admits(saved)
   if (clusterId.hasMoved(saved)) await node.ready({ timeoutMs: JOIN_TIMEOUT_MS })
-  if (await admission) return
+  if (!(await admission)) throw foreignFolderError(folder, 'another cluster', file)
+}
+
+/** Returns the error for a folder with the data of `owner`. */
+export function foreignFolderError(folder: string, owner: string, file: string = CLUSTER_FILE): HearsayError {
   const advice = `to merge it into this cluster, run "rm ${folder}/${file}"; to discard it, run "rm -r ${folder}"`
-  throw new HearsayError('ERR_FOREIGN_CLUSTER', `the folder ${folder} has the data of another cluster: ${advice}`)
+  return new HearsayError('ERR_FOREIGN_CLUSTER', `the folder ${folder} has the data of ${owner}: ${advice}`)
 }
 
 /** Keeps this node's cluster recorded in a folder. Resolves after the first write, with a function that makes the last. */
-async function stampFolder(context: Context, folder: string, file = CLUSTER_FILE): Promise<() => Promise<void>> {
+export async function stampFolder(
+  context: Context,
+  folder: string,
+  file: string = CLUSTER_FILE,
+  writer: FileWriter = fileWriter(context),
+): Promise<() => Promise<void>> {
   const { clusterId } = context
   const path = `${folder}/${file}`
   let writing = Promise.resolve()
   let isDue = false
   const write = (): Promise<void> | undefined => {
     isDue = false
-    return context.isHalted() ? undefined : writeSecretJson(fileWriter(context), path, clusterId.stamp)
+    return context.isHalted() ? undefined : writeSecretJson(writer, path, clusterId.stamp)
   }
   // A failed write is a finding. The old file stays, which at worst makes the next start wait until the node has joined.
   const save = (): Promise<void> => {

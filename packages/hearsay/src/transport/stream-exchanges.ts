@@ -441,11 +441,13 @@ function undecodableReason({ code, message }: WireError): string {
   )
 }
 
+const PRIVATE_KEY_HINT =
+  'a node without bind and join makes a private key, so give it a bind, or give both the same key'
 const MISMATCHES: Readonly<Record<string, string>> = {
   ERR_FOREIGN_LABEL: 'ERR_FOREIGN_LABEL: the two nodes have different labels',
-  ERR_NOT_ENCRYPTED: 'this node has a key, but the peer has none',
-  ERR_ENCRYPTED: 'the peer has a key, but this node has none',
-  ERR_WRONG_KEY: 'the peer probably has a different key: no installed key decrypts its response',
+  ERR_NOT_ENCRYPTED: `this node has a key, but the peer has none; ${PRIVATE_KEY_HINT}`,
+  ERR_ENCRYPTED: `the peer has a key, but this node has none; ${PRIVATE_KEY_HINT}`,
+  ERR_WRONG_KEY: `the peer probably has a different key: no installed key decrypts its response; ${PRIVATE_KEY_HINT}`,
 }
 
 /** The error message that a peer sends if it has none of this node's encryption keys. */

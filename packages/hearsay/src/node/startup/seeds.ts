@@ -42,6 +42,14 @@ export interface SeedsContext {
   readonly warn: (warning: NodeWarning) => void
 }
 
+/** Delays a node's start-up. Until it has passed the gate, the node neither tries its seeds nor starts a cluster. */
+export interface StartGate {
+  /** Why the node cannot pass. */
+  readonly finding: Finding | undefined
+  /** Never rejects. See `NodeHost.isAddressNew` for the result. */
+  pass(): Promise<{ readonly isAddressNew: boolean }>
+}
+
 /** Does the I/O of a node's {@link Startup}, and describes its state. */
 export class Seeds {
   readonly sources: SeedSource[]
@@ -53,6 +61,7 @@ export class Seeds {
     members: new Map(),
     hasMoved: false,
   }
+  gate: StartGate | undefined
   readonly #context: SeedsContext
   readonly #host: NodeHost
   readonly #resolve = { ready(): void {}, tried(): void {} }
@@ -77,6 +86,11 @@ export class Seeds {
   }
 
   start(): void {
+    if (this.gate === undefined) this.#start(false)
+    else void this.gate.pass().then(({ isAddressNew }) => this.#isStopped || this.#start(isAddressNew))
+  }
+
+  #start(isAddressNew: boolean): void {
     const { settings } = this.#context
     const { members: former, hasMoved } = this.former
     const self = this.#describe(this.#host.network.self)
@@ -85,7 +99,8 @@ export class Seeds {
       const isAnnounced = source.announce !== undefined
       return { text: source.text, isAnnounced, listsSelf: isAnnounced && (index < settings.join.length || !hasSeeds) }
     })
-    const graceMs = !hasSeeds && former.size === 0 && this.#host.isAddressNew ? 0 : graceOf(settings.swim)
+    const graceMs =
+      !hasSeeds && former.size === 0 && (isAddressNew || this.#host.isAddressNew) ? 0 : graceOf(settings.swim)
     for (const source of this.sources) source.announce?.(parseAddress(self))
     this.#startup = new Startup(this.#env(), { self, seeds, former, hasMoved, graceMs, swim: settings.swim })
     this.#startup.start()
@@ -132,6 +147,7 @@ export class Seeds {
 
   /** If the node is locked out, or cannot become ready without outside help, returns the reason. */
   findings(): Finding[] {
+    if (this.gate?.finding !== undefined) return [this.gate.finding]
     const { state, rival, outcomes = [], lostMachineMs = 0 } = this.#startup ?? {}
     if (rival !== undefined) return [describeNameConflict(this.#context.settings.name, rival)]
     if (state !== 'waiting' && lostMachineMs <= 0) return []

@@ -32,7 +32,8 @@ import { checkNodeOptions, type NodeOptions, TRANSPORTS } from '../options.ts'
 export function optionsFromEnv(
   environment: Readonly<Record<string, string | undefined>> = process.env,
 ): Omit<NodeOptions, 'plugins' | 'logger' | 'signal'> {
-  const known = [...NODE_SETTINGS, { key: 'portCount', kind: 'text', placeholder: '', help: '' } as const]
+  const own = ['portCount', 'dataDir'].map((key) => ({ key, kind: 'text', placeholder: '', help: '' }) as const)
+  const known = [...NODE_SETTINGS, ...own]
   for (const warning of unknownVariableWarnings(known.map(variableName), environment))
     process.emitWarning(`optionsFromEnv(): ${warning}`, { type: 'HearsayWarning', code: 'ERR_BAD_OPTION' })
   try {
@@ -56,6 +57,7 @@ function toOptions(settings: SettingsMap): object {
       reputation: REPUTATION_DEFAULTS,
     }),
     portCount: readNumber(settings, 'portCount'),
+    dataDir: settingValue(settings, 'dataDir'),
     insecure: settingValue(settings, 'insecureGossip'),
   }
   const options: Record<string, unknown> = {}

@@ -102,12 +102,12 @@ export async function commit(database: LmdbDatabase, write: () => void): Promise
 type Lmdb = typeof import('lmdb')
 
 /** Loads the native module on demand, so that only durable stores need it. */
-async function loadLmdb(): Promise<Lmdb> {
-  checkPeerVersion('lmdb', 'a durable store')
+export async function loadLmdb(feature = 'a durable store'): Promise<Lmdb> {
+  checkPeerVersion('lmdb', feature)
   try {
     return await import('lmdb')
   } catch (cause) {
-    throw optionalDependencyError('lmdb', 'a durable store', cause)
+    throw optionalDependencyError('lmdb', feature, cause)
   }
 }
 

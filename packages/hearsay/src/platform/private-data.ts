@@ -1,0 +1,98 @@
+/** Keeps the other accounts of a machine out of a node's cluster and out of its data directory. */
+import { randomBytes, randomUUID } from 'node:crypto'
+import { existsSync, realpathSync, statSync } from 'node:fs'
+import { link, rm, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { HearsayError } from 'hearsay-common'
+import { fileError, isDiskFailure, PRIVATE_FILE_MODE } from 'hearsay-common/io'
+import { createFolder, errorCode, flushFolder, NODE_FILES } from 'hearsay-common/node'
+import type { Plugin } from '../node/plugin.ts'
+import { readJson } from '../plugin-api/json-file.ts'
+import { parseKey } from '../transport/keyring.ts'
+import { CHECK_MS, privateFolder } from './local-peers.ts'
+import { loadLmdb } from './storage/lmdb-file.ts'
+
+/**
+ * Creates a data directory if it is missing. Returns its real path, so that a symbolic link cannot be redirected later.
+ * @throws {HearsayError} `ERR_FILE` if another account could write to it; `ERR_MISSING_DEPENDENCY`; `ERR_NO_SUCH_FILE`.
+ */
+export async function prepareDataDir(path: string): Promise<string> {
+  await loadLmdb('the option dataDir')
+  try {
+    await createFolder(path)
+    const folder = realpathSync(path)
+    // An entry may have been planted before the directory's mode was corrected.
+    for (const name of ['', 'key', 'maps', 'processes']) assertPrivate(join(folder, name))
+    return folder
+  } catch (error) {
+    throw fileError(error, path)
+  }
+}
+
+function assertPrivate(path: string): void {
+  const user = process.geteuid?.()
+  const stats = statSync(path, { throwIfNoEntry: false })
+  if (user === undefined || stats === undefined || (stats.uid === user && (stats.mode & 0o022) === 0)) return
+  const [problem, command] =
+    stats.uid === user
+      ? ['other users can write to it', `chmod -R go-w ${path}`]
+      : [`it belongs to user ${stats.uid}, and this process runs as user ${user}`, `chown -R ${user} ${path}`]
+  const advice = `if you trust its contents, run "${command}"; for a Docker or Kubernetes volume, set dataDir to a new subdirectory of the volume`
+  throw new HearsayError('ERR_FILE', `${path} cannot hold this node's data, because ${problem}: ${advice}`)
+}
+
+/** Returns the key of a node without settings, and the plugins that it needs for that key. */
+export async function privateKey(
+  dataDir: string | undefined,
+  isWorker: boolean,
+): Promise<{ readonly key: string; readonly plugins: Plugin[] }> {
+  const own = randomBytes(32).toString('base64')
+  const onError = (error: unknown): string => {
+    if (isDiskFailure(error)) return own
+    throw fileError(error, `${dataDir}/key`)
+  }
+  if (dataDir !== undefined) return { key: await shareKey(dataDir, own).catch(onError), plugins: [] }
+  const key = isWorker ? await shareWithWorkers(own) : own
+  return { key, plugins: isWorker ? [workerKey(key)] : [] }
+}
+
+/** Stores a key in a folder, unless the folder has one. Returns the folder's key. */
+async function shareKey(folder: string, key: string): Promise<string> {
+  const path = join(folder, 'key')
+  if (!existsSync(path)) {
+    const tempPath = `${path}-${randomUUID()}`
+    await writeFile(tempPath, JSON.stringify(key), { mode: PRIVATE_FILE_MODE, flush: true })
+      .then(() => link(tempPath, path)) // a rename would overwrite the key of a process that was faster
+      .catch((error: unknown) => errorCode(error) === 'EEXIST' || Promise.reject(error))
+      .finally(() => rm(tempPath, { force: true }))
+    await flushFolder(folder)
+  }
+  const stored = readJson(NODE_FILES, path, undefined)
+  if (typeof stored === 'string' && /^[\w+/]{43}=$/.test(stored)) return stored
+  throw new HearsayError('ERR_BAD_KEY', `${path} is damaged: stop all processes that use it, and run "rm ${path}"`)
+}
+
+/** Without a private folder, the workers cannot find each other either, and `WorkerSeedSource` reports that. */
+async function shareWithWorkers(key: string): Promise<string> {
+  try {
+    return await shareKey(privateFolder(), key)
+  } catch {
+    return key
+  }
+}
+
+/** Restores the workers' key after a cleanup of temporary files, or adopts the key of a worker that has started since. */
+function workerKey(initial: string): Plugin {
+  return {
+    name: 'worker-key',
+    setup({ host, keyring, hook }) {
+      const check = async (known: string): Promise<void> => {
+        const key = await shareWithWorkers(known)
+        if (key !== known) keyring?.replace([parseKey(key)])
+        host.schedule(CHECK_MS, () => void check(key))
+      }
+      hook('start', () => check(initial))
+      return {}
+    },
+  }
+}

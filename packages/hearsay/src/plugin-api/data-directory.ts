@@ -1,0 +1,191 @@
+import { errorMessage, HearsayError, parseAddress } from 'hearsay-common'
+import { isDiskFailure } from 'hearsay-common/io'
+import type { ClosableStorage } from '../host/host.ts'
+import type { Plugin } from '../node/plugin.ts'
+import type { StartGate } from '../node/startup/seeds.ts'
+import type { Finding } from '../transport/ports.ts'
+import type { Context } from './context.ts'
+import { diskMonitor } from './disk-monitor.ts'
+import { admitFolder, foreignFolderError, readStamp, stampFolder } from './durable-folder.ts'
+import { fileWriter, readJson, writeSecretJson } from './json-file.ts'
+
+/** The version of the directory's layout. */
+const VERSION = 1
+/** The delay between two attempts to register doubles up to `maxMs`. A process that is exiting causes no warning. */
+const RETRY = { minMs: 10, maxMs: 500, joinTimeoutMs: 1000, warnAfterMs: 2000 } as const
+const JOIN_ADVICE =
+  'give all processes the same key and label, and different names; in containers, set bind to 0.0.0.0 (HEARSAY_BIND=0.0.0.0), and connect them to one network'
+
+/**
+ * Ties the option `dataDir` to one cluster. `open()` resolves when the node has joined its cluster, and may use the data.
+ * It rejects with `ERR_FOREIGN_CLUSTER` or `ERR_CLOSED`. Without a data directory, it resolves at once.
+ */
+export const dataDirectory: Plugin<{ open(): Promise<void> }> = {
+  name: 'data-directory',
+  isInternal: true,
+  setup(context) {
+    const { host, node, settings, clusterId } = context
+    if (settings.dataDir === undefined) return { open: () => Promise.resolve() }
+    const folder = host.files.resolve(settings.dataDir)
+    const registry = new ProcessRegistry(context, folder)
+    let stamping: ReturnType<typeof stampFolder> | undefined
+    const check = (): void => {
+      const version = Number(readJson(host.files, `${folder}/version`, VERSION))
+      const advice = `run that version again, or discard the data with "rm -r ${folder}"`
+      if (version > VERSION)
+        throw new HearsayError('ERR_UNSUPPORTED', `a newer version of hearsay has written ${folder}: ${advice}`)
+      const { stamp } = clusterId
+      const { label, keys } = readStamp(context, folder) ?? stamp
+      if (label !== stamp.label) throw foreignFolderError(folder, 'a cluster with another label')
+      if (keys.length > 0 && !keys.some((key) => stamp.keys.includes(key)))
+        throw foreignFolderError(folder, 'a cluster with another key')
+    }
+    const admitted = context.joined.then(async () => {
+      context.assertOpen()
+      check() // another process may have claimed the directory while this one was waiting
+      const { id = 0, seeds = [], members = [] } = readStamp(context, folder) ?? {}
+      if (seeds.length > 0 && clusterId.hasOtherSeeds([...seeds, ...members])) await admitFolder(context, folder)
+      context.assertOpen()
+      clusterId.merge(id)
+      // Two containers can have the same port, but not the same slot.
+      await (stamping = stampFolder(context, folder, undefined, { ...fileWriter(context), port: registry.slot }))
+    })
+    admitted.catch(({ code, message }: HearsayError) => node.isClosed || context.warn({ code, message }))
+    context.membership.setStartGate(registry)
+    context.hook('start', check)
+    context.hook('close', async () => {
+      await (await stamping)?.()
+      await registry.close()
+    })
+    return { open: () => admitted }
+  },
+}
+
+/** The contents of an address file. */
+interface Registration {
+  readonly address: string
+  readonly instance: string
+}
+
+/**
+ * Makes the processes of a data directory one cluster. A registered process holds the lock `processes/N` until it ends, and
+ * has its address in `processes/N.json`. One process registers at a time, and only if it is alone or has joined a registered
+ * process. A process that cannot join therefore delays no other.
+ */
+class ProcessRegistry implements StartGate {
+  finding: Finding | undefined
+  slot = 0
+  readonly #context: Context
+  readonly #dataDir: string
+  readonly #folder: string
+  #lock: ClosableStorage | undefined
+  #registering: Promise<unknown> | undefined
+
+  constructor(context: Context, dataDir: string) {
+    this.#context = context
+    this.#dataDir = dataDir
+    this.#folder = `${dataDir}/processes`
+  }
+
+  async pass(): Promise<{ readonly isAddressNew: boolean }> {
+    const { node, settings, membership, use } = this.#context
+    // With a private key, only the processes of this directory can be looking for this node.
+    const isAddressNew = settings.isKeyPrivate === true || !readStamp(this.#context, this.#dataDir)?.members.length
+    await use(diskMonitor()).attempt('the data directory', this.#folder, () => this.#enter())
+    // A process without seeds must not start a cluster for one that is still waiting for its seeds.
+    const find = async () => {
+      const others = await this.#others()
+      return (others.length > 0 ? others : [node]).map(({ address }) => parseAddress(address))
+    }
+    if (settings.join.length === 0 && node.members().length > 1) membership.addSeeds({ text: this.#dataDir, find })
+    return { isAddressNew }
+  }
+
+  async close(): Promise<void> {
+    await this.#registering?.catch(() => {})
+    await this.#lock?.close?.()
+  }
+
+  /** Rejects only if the disk is full or failing. */
+  async #enter(): Promise<void> {
+    const { host, node, warn } = this.#context
+    const warnAt = host.now() + RETRY.warnAfterMs
+    for (let delayMs: number = RETRY.minMs; !node.isClosed; delayMs = Math.min(2 * delayMs, RETRY.maxMs)) {
+      try {
+        await host.files.createFolder(this.#folder)
+        this.finding = await this.#join()
+        if (this.finding === undefined && !node.isClosed && (await (this.#registering = this.#register()))) return
+      } catch (error) {
+        this.finding = undefined
+        if (node.isClosed) return
+        if (isDiskFailure(error)) throw error
+        const advice = `stop all processes that use ${this.#dataDir}, and run "rm -r ${this.#folder}"`
+        this.finding = { code: 'ERR_FILE', message: errorMessage(error), advice }
+      }
+      const { finding } = this
+      if (finding && host.now() >= warnAt)
+        warn({ code: finding.code, message: `${finding.message}; ${finding.advice}` })
+      await new Promise<void>((resolve) => host.schedule(delayMs + (host.random() % delayMs), resolve))
+    }
+  }
+
+  async #join(): Promise<Finding | undefined> {
+    const others = await this.#others()
+    const addresses = others.map(({ address }) => address)
+    const { failed } = await this.#context.node.join(addresses, { timeoutMs: RETRY.joinTimeoutMs })
+    if (this.#mayRegister(others)) return undefined
+    const reasons = failed.map(({ address, reason }) => `${address} (${reason})`).join(', ') || addresses.join(', ')
+    const message = `another process uses the data directory ${this.#dataDir}, and cannot be joined: ${reasons}`
+    return { code: 'ERR_NO_SEED', message, advice: JOIN_ADVICE }
+  }
+
+  async #register(): Promise<boolean> {
+    const { host, node } = this.#context
+    const turn = await this.#tryLock('registration')
+    if (turn === undefined) throw new HearsayError('ERR_BUSY', `another process is registering in ${this.#folder}`)
+    try {
+      if (!this.#mayRegister(await this.#others())) return false
+      while ((this.#lock ??= await this.#tryLock(this.slot)) === undefined) this.slot++
+      const writer = { files: host.files, port: this.slot }
+      const version = `${this.#dataDir}/version`
+      if (host.files.statSync(version) === undefined) await writeSecretJson(writer, version, VERSION)
+      await writeSecretJson(writer, `${this.#folder}/${this.slot}.json`, {
+        address: node.address,
+        instance: node.instance,
+      })
+      return true
+    } finally {
+      await turn.close?.()
+    }
+  }
+
+  #mayRegister(others: readonly Registration[]): boolean {
+    const live = this.#context.node.members().filter(({ status }) => status !== 'failed' && status !== 'left')
+    return others.length === 0 || others.some((other) => live.some(({ instance }) => instance === other.instance))
+  }
+
+  /** Returns the other registered processes. Removes the address files of those that have ended. */
+  async #others(): Promise<Registration[]> {
+    const { files } = this.#context.host
+    const others: Registration[] = []
+    for (const name of await files.list(this.#folder)) {
+      const slot = Number(/^(\d+)\.json$/.exec(name)?.[1])
+      if (Number.isNaN(slot) || (slot === this.slot && this.#lock !== undefined)) continue
+      const path = `${this.#folder}/${name}`
+      try {
+        const lock = await this.#tryLock(slot)
+        if (lock !== undefined) await files.remove(path).finally(() => lock.close?.())
+        else others.push(...([readJson(files, path, [])].flat() as Registration[]))
+      } catch (error) {
+        if (!isDiskFailure(error)) throw error
+      }
+    }
+    return others
+  }
+
+  /** An empty storage serves as a lock, because its lock works between containers and ends with the process. */
+  #tryLock(name: string | number): Promise<ClosableStorage | undefined> {
+    const opening = this.#context.host.openStorage(`${this.#folder}/${name}`, () => {})
+    return opening.catch((error: HearsayError) => (error.code === 'ERR_BUSY' ? undefined : Promise.reject(error)))
+  }
+}
