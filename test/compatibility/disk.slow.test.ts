@@ -1,4 +1,4 @@
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
@@ -82,9 +82,10 @@ describe.each(recordedVersions())('the files of %s', (version) => {
   })
 
   it('restore a sharded map', async () => {
-    const folder = unpack(version, 'map')
-    await using node = await hearsay.createNode({ plugins: [shardedMap()] })
-    expect(await node.shardedMap('sessions', { folder }).get('asha')).toEqual({ cart: ['tea'] })
+    const dataDir = unpack(version, 'map')
+    for (const name of ['.', 'maps', 'processes']) chmodSync(join(dataDir, name), 0o700) // Git does not keep the modes
+    await using node = await hearsay.createNode({ dataDir, key: CLUSTER_KEY, plugins: [shardedMap()] })
+    expect(await node.shardedMap('sessions').get('asha')).toEqual({ cart: ['tea'] })
   })
 
   it("restore an agent's stores, services, keys and revocations", async () => {

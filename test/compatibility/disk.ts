@@ -108,9 +108,9 @@ async function recordNode(folder: string, strict?: Identities['a']): Promise<voi
   await node.close()
 }
 
-async function recordMap(folder: string): Promise<void> {
-  await using node = await createNode({ plugins: [shardedMap()] })
-  await node.shardedMap('sessions', { folder }).set('asha', { cart: ['tea'] }, { ttlMs: WEEK_MS })
+async function recordMap(dataDir: string): Promise<void> {
+  await using node = await createNode({ dataDir, key: CLUSTER_KEY, plugins: [shardedMap()] })
+  await node.shardedMap('sessions').set('asha', { cart: ['tea'] }, { ttlMs: WEEK_MS })
 }
 
 async function recordSnapshot(folder: string): Promise<void> {

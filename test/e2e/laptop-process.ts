@@ -1,6 +1,5 @@
 // An application of laptop.slow.test.ts without any configuration. As a `primary`, it runs in two node:cluster workers.
 import cluster from 'node:cluster'
-import { NODE_FILES } from 'hearsay-common/node'
 import { createNode, handlePrimaryShutdown, handleShutdown, optionsFromEnv } from '../../packages/hearsay/src/index.ts'
 import { shardedMap } from '../../packages/hearsay/src/plugins.ts'
 
@@ -17,11 +16,8 @@ if (role === 'primary' && cluster.isPrimary) {
   })
 } else {
   const node = await createNode({ ...optionsFromEnv(), plugins: [shardedMap()] })
-  const sessions = role === 'publisher' ? undefined : node.shardedMap('sessions', { folder: process.env['FOLDER'] })
-  if (role === 'exiting') {
-    const rename = NODE_FILES.rename.bind(NODE_FILES)
-    NODE_FILES.rename = (...paths) => rename(...paths).then(() => process.exit(1))
-  }
+  const sessions = role === 'publisher' ? undefined : node.shardedMap('sessions')
+  if (role === 'exiting') await sessions?.ready().then(() => process.exit(1))
   if (role === 'failing') await sessions?.ready().then(() => Promise.reject(new Error('no database')))
   if (role === 'publisher') await node.ready() // its seed may be killed once it has reported
   const greetings = node.topic('greetings').on('message', () => {})

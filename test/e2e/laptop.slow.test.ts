@@ -1,10 +1,9 @@
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest'
 import { createNode } from '../../packages/hearsay/src/index.ts'
-import { shardedMap } from '../../packages/hearsay/src/plugins.ts'
 import { TestProcess } from '../support/child-process.ts'
 import { freePorts } from '../support/free-ports.ts'
 import { builtScript } from '../support/project.ts'
@@ -79,42 +78,15 @@ describe('a node without seeds', () => {
 it.for([false, true])('a map outlasts a closed terminal, and a start that fails (with seeds: %s)', async (hasSeeds) => {
   const seed = await freeAddress()
   const seeds = hasSeeds && { HEARSAY_BIND: seed, HEARSAY_JOIN: seed }
-  const env = { FOLDER: mkdtempSync(join(tmpdir(), 'hearsay-laptop-')), ...seeds }
-  onTestFinished(() => rmSync(env.FOLDER, { recursive: true }))
+  const env = { HEARSAY_DATA_DIR: mkdtempSync(join(tmpdir(), 'hearsay-laptop-')), ...seeds }
+  onTestFinished(() => rmSync(env.HEARSAY_DATA_DIR, { recursive: true }))
   const first = spawn(['first'], env)
   await untilReport(first, { alive: 1, keys: ['first in 1'] })
   first.signal('SIGHUP')
   await first.closed
   await spawn(['second', 'failing'], env).closed
-  await spawn(['first', 'exiting'], env).closed // just when it has taken the file
+  await spawn(['first', 'exiting'], env).closed
   await untilReport(spawn(['third'], env), { alive: 1, keys: ['first in 1', 'third in 1'] })
-})
-
-it('a server that fails beside a running one leaves no file, which could undo a later logout', async () => {
-  const seed = await freeAddress()
-  const env = { FOLDER: mkdtempSync(join(tmpdir(), 'hearsay-laptop-')), HEARSAY_BIND: seed, HEARSAY_JOIN: seed }
-  onTestFinished(() => rmSync(env.FOLDER, { recursive: true }))
-  await untilReport(spawn(['first'], env), { alive: 1, keys: ['first in 1'] })
-  await spawn(['second', 'failing'], env).closed
-  expect(readdirSync(env.FOLDER)).toEqual([])
-})
-
-it.for([
-  { beside: 'a script', weight: 0, role: 'failing' },
-  { beside: 'a server', weight: 1, role: 'exiting' },
-])('a start that fails beside $beside keeps the keys that only it has', async ({ weight, role }) => {
-  const seed = await freeAddress()
-  const env = { FOLDER: mkdtempSync(join(tmpdir(), 'hearsay-laptop-')), HEARSAY_BIND: seed, HEARSAY_JOIN: seed }
-  onTestFinished(() => rmSync(env.FOLDER, { recursive: true }))
-  const first = spawn(['first'], env)
-  await untilReport(first, { alive: 1, keys: ['first in 1'] })
-  await expectQuietStop(first)
-  await using other = await createNode({ name: 'other', bind: seed, join: seed, plugins: [shardedMap()] })
-  other.shardedMap('sessions', { weight })
-  await other.ready()
-  await spawn(['third', role], env).closed
-  expect(readdirSync(env.FOLDER).filter((name) => name.endsWith('.shards'))).toHaveLength(1)
-  await untilReport(spawn(['third'], env), { alive: 2, keys: ['first in 1', 'third in 1'] })
 })
 
 it('two applications under PM2 stay apart, although they have one name', async () => {

@@ -260,9 +260,8 @@ export interface Codes {
    */
   ERR_MALFORMED: 'WireError'
   /**
-   * A sharded map has started without the keys in a file, or cannot use its `folder`. A file that is damaged, too old or from
-   * another cluster is renamed to end in `.rejected`.
-   * Remedy: Make the folder writable. Delete rejected files, which may contain sessions.
+   * A sharded map cannot read its data directory, or has set a damaged copy aside under a name with `.damaged`.
+   * Remedy: Check the disk and the permissions. Delete a damaged copy when you no longer need it, because it may contain sessions.
    */
   ERR_MAP_FILE: 'warning'
   /**
@@ -587,7 +586,7 @@ export interface Codes {
    * A member, a gateway or the strong store that the operation needs is down or unreachable.
    * Remedy: Retry later. Start the missing members or repair the network. Remove them if they are gone for good.
    */
-  ERR_UNAVAILABLE: 'HearsayError' | 'finding' | 'http'
+  ERR_UNAVAILABLE: 'HearsayError' | 'warning' | 'finding' | 'http'
   /**
    * A node or a handle closed before any peer had confirmed some of its data, which may be lost unless it is on disk.
    * Remedy: Call `leave()` while peers are running, allow it more time, or make the data durable.

@@ -97,8 +97,9 @@ class Judge {
     const lacksQuorum = code === 'ERR_EMPTY_RING' && setup.requireQuorum
     if ((INDETERMINATE.includes(code) || lacksQuorum) && this.#outages.some((outage) => overlap(outage, span)))
       return true
-    if (code === 'ERR_EMPTY_RING' && !members.some((member) => isReady(member, start) && isReady(member, end)))
-      return true
+    // When all members stop, a request that has been sent once reports the empty ring as `ERR_MEMBER_LOST`.
+    const isEmpty = code === 'ERR_EMPTY_RING' || (code === 'ERR_MEMBER_LOST' && setup.hasDisks && endedAt <= end)
+    if (isEmpty && !members.some((member) => isReady(member, start) && isReady(member, end))) return true
     return (
       [...INDETERMINATE, 'ERR_EMPTY_RING', 'ERR_UNAVAILABLE'].includes(code) && during('partition', 'pause', 'minority')
     )

@@ -2,6 +2,7 @@
 export interface MapSetup {
   readonly backups: number
   readonly requireQuorum: boolean
+  readonly hasDisks?: boolean
 }
 
 /** An operation on a key. All values are numbers. */

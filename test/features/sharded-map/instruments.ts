@@ -35,7 +35,14 @@ export function wrap<T extends Record<K, Method>, K extends keyof T>(
 export async function instrumented<R>(seed: number, run: () => Promise<R>): Promise<[R, states: string[]]> {
   const random = randomStream(seed, 'tuning')
   const usual = { ...TUNING }
-  const small: typeof TUNING = { batchBytes: 1, windowBytes: 200, stepCost: 20, restoring: 1, tenure: 1 }
+  const small: typeof TUNING = {
+    batchBytes: 1,
+    windowBytes: 200,
+    stepCost: 20,
+    restoring: 1,
+    tenure: 1,
+    diskBatchBytes: 1,
+  }
   for (const name of Object.keys(small) as (keyof typeof small)[])
     TUNING[name] = pick([usual, usual, small], random)[name]
   const states = new Set<string>()

@@ -1,8 +1,10 @@
 import { ViewRecords } from '../../../packages/hearsay/src/features/partition/protocol/view-records.ts'
-import { Outages } from '../../../packages/hearsay/src/features/sharded-map/protocol/history.ts'
+import { Disk } from '../../../packages/hearsay/src/features/sharded-map/protocol/disk.ts'
+import { History, Outages } from '../../../packages/hearsay/src/features/sharded-map/protocol/history.ts'
 import { Link } from '../../../packages/hearsay/src/features/sharded-map/protocol/link.ts'
 import { Replication } from '../../../packages/hearsay/src/features/sharded-map/protocol/replication.ts'
 import { Shard, ShardTable } from '../../../packages/hearsay/src/features/sharded-map/protocol/shard-table.ts'
+import { runDisks } from './disks.ts'
 import { wrap } from './instruments.ts'
 import { runPartitions } from './partitions.ts'
 import { runKills } from './run.ts'
@@ -17,10 +19,12 @@ export interface PlantedBug {
   plant(): () => void
   /** The number of members in the world `partitions`. Default: the world `kills`. */
   readonly size?: number
+  /** The world with data directories, in place of those. */
+  readonly disks?: 'one host' | 'hosts'
   readonly verdict?: RegExp
 }
 
-/** The first four break primary-backup replication, and the others one safety rule each. */
+/** The first four break primary-backup replication, the next five one safety rule each, and the last three the storage. */
 export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
   "a response before the backup's acknowledgment": {
     plant: () => wrap(Shard.prototype, 'afterPending', (_, __, callback) => void callback(true)),
@@ -76,21 +80,44 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
     plant: () =>
       wrap(Replication.prototype, 'flush', (self, flush) => {
         const { outages } = self.change
-        if (outages !== undefined && self.isSettled) outages.findLost = () => new Outages([]).findLost()
+        if (outages !== undefined && self.isSettled) outages.findLost = () => new Outages([], true).findLost()
         flush()
       }),
+  },
+  'an acknowledgment before the disk': {
+    disks: 'hosts',
+    plant: () =>
+      wrap(Disk.prototype, 'afterStored', (_, afterStored, onStored, isLazy) => {
+        afterStored(() => {}, isLazy)
+        onStored()
+      }),
+  },
+  'a copy that is deleted before another is stored': {
+    disks: 'one host',
+    plant: () =>
+      wrap(Disk.prototype, 'load', function* (self, load, history, restore) {
+        yield* load(history, restore)
+        self.release(history)
+      }),
+  },
+  'an obsolete copy that is merged': {
+    disks: 'hosts',
+    plant: () => wrap(History.prototype, 'obsoleteIn', () => () => false),
   },
 }
 
 /** Returns what the checker says about a planted bug, or undefined if it misses the bug. */
 export async function findPlantedBug(bug: PlantedBug): Promise<string | undefined> {
-  const { size, verdict = /^not linearizable/ } = bug
+  const { size, disks, verdict = /^not linearizable/ } = bug
   const restore = bug.plant()
   try {
     for (let seed = 1; seed <= SEEDS; seed++) {
-      const [{ failure = '' }] = await (size
-        ? runPartitions(seed, MAP, size)
-        : runKills(seed, { ...MAP, requireQuorum: false }))
+      const withoutQuorum = { ...MAP, requireQuorum: false }
+      const [{ failure = '' }] = await (disks
+        ? runDisks(seed, { ...withoutQuorum, hasDisks: true }, disks)
+        : size
+          ? runPartitions(seed, MAP, size)
+          : runKills(seed, withoutQuorum))
       if (verdict.test(failure)) return `seed ${seed}: ${failure}`
     }
     return undefined

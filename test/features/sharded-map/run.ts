@@ -9,6 +9,7 @@ import { runPlan } from '../../simulation/whole-node/run.ts'
 import type { Cause } from '../../simulation/whole-node/timeline.ts'
 import type { RunOutcome } from '../../support/seed.ts'
 import { mapViolations } from './checker.ts'
+import { runDisks } from './disks.ts'
 import { type Fault, MapHistory, type MapSetup } from './history.ts'
 import { instrumented } from './instruments.ts'
 import { runPartitions } from './partitions.ts'
@@ -16,7 +17,7 @@ import { mapPlugins, MapWorkload } from './workload.ts'
 
 /** The result of a run. */
 export interface Outcome extends RunOutcome {
-  readonly world: 'whole-node' | 'deployments' | 'kills' | 'partitions' | 'tie-breaker'
+  readonly world: 'whole-node' | 'deployments' | 'kills' | 'partitions' | 'tie-breaker' | 'one host' | 'hosts'
   readonly setup: MapSetup
   readonly operations: number
   /** The states and transitions of the protocol that the run has reached. */
@@ -36,10 +37,21 @@ const BECOMES_READY: Checker = {
     ),
 }
 
-/** Runs one seed in its world. The same seed always gives the same outcome. */
+/** Runs one seed in its world. The even seeds have data directories. The same seed always gives the same outcome. */
 export async function runSeed(seed: number): Promise<Outcome> {
-  const [outcome, states] = await instrumented(seed, () => runWorld(seed))
+  const [outcome, states] = await instrumented(Math.ceil(seed / 2), () =>
+    seed % 2 === 0 ? runWithDisks(seed / 2) : runWorld((seed + 1) / 2),
+  )
   return { ...outcome, states }
+}
+
+async function runWithDisks(seed: number): Promise<Omit<Outcome, 'states'>> {
+  const world = seed % 2 === 0 ? 'one host' : 'hosts'
+  const backups = pick(world === 'hosts' ? [1, 1, 2] : [0, 1, 1, 2], randomStream(seed, 'map'))
+  const setup = { backups, requireQuorum: false, hasDisks: true }
+  const [outcome, operations] = await runDisks(seed, setup, world)
+  const failure = outcome.failure && `${world} ${JSON.stringify(setup)}: ${outcome.failure}`
+  return { ...outcome, world, setup, operations, failure }
 }
 
 async function runWorld(seed: number): Promise<Omit<Outcome, 'states'>> {

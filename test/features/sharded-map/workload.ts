@@ -115,7 +115,7 @@ export class MapWorkload {
     const member = this.#member
     member.endedAt = this.#now()
     const result = await leave()
-    member.end ??= result.unconfirmed.some(({ name }) => name === NAME) ? 'reported' : 'left'
+    member.end ??= result.unconfirmed.some(({ name, isOnDisk }) => name === NAME && !isOnDisk) ? 'reported' : 'left'
     member.exitedAt ??= this.#now()
     return result
   }

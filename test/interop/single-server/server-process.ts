@@ -9,7 +9,7 @@ declare module 'express-session' {
   }
 }
 
-const { PORT: port, FOLDER: folder, REDIS_URL: url } = process.env
+const { PORT: port, REDIS_URL: url } = process.env
 const app = express()
 const server = createServer(app)
 
@@ -27,7 +27,7 @@ async function hearsayStore(): Promise<session.Store> {
   const node = createNode({ ...optionsFromEnv(), plugins: [shardedMap()] })
   const sessions = node.then((started) => {
     handleShutdown(started, { server })
-    return started.shardedMap('sessions', { folder })
+    return started.shardedMap('sessions')
   })
   app.get('/ready', async (_request, response) => {
     await (await sessions).ready()

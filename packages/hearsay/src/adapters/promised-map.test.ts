@@ -40,11 +40,11 @@ it('opens a map again with equal options, and not with others', async () => {
 
 it('keeps a logout through Fastify, if the session is on a server that is still stopped', async () => {
   const net = virtualNetwork({ plugins: [shardedMap()] })
-  const open = (node: (typeof net.nodes)[number]) => new SessionStore(node.shardedMap('sessions', { folder: '/data' }))
-  const away = await net.createNode({ name: 'away', join: ['away', 'running'] })
+  const open = (node: (typeof net.nodes)[number]) => new SessionStore(node.shardedMap('sessions'))
+  const away = await net.createNode({ name: 'away', join: ['away', 'running'], dataDir: '/data' })
   await net.settle(open(away).set('old id', { user: 'asha' }))
   await net.settle(away.leave())
-  const store = open(await net.createNode({ name: 'running', join: ['away', 'running'] }))
+  const store = open(await net.createNode({ name: 'running', join: ['away', 'running'], dataDir: '/data' }))
   // Fastify gives a request whose session it has not found a new id.
   await net.settle(new Promise((resolve) => store.get('old id', () => store.destroy('new id', resolve))))
   expect(await net.settle(open(await net.restart(away)).get('old id'))).toBeNull()

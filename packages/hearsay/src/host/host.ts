@@ -41,11 +41,6 @@ export interface Host {
    * virtual time does not advance until `work` settles.
    */
   track<T>(work: Promise<T>): Promise<T>
-  /**
-   * @internal Writes the files that `produce` returns, if the process exits while the node is running. Returns a function that
-   * cancels this.
-   */
-  saveOnExit?(produce: () => { readonly path: string; readonly pieces: Iterable<Uint8Array> }[]): () => void
   /** The memory that the process can keep on its JavaScript heap, in bytes. */
   readonly maxHeapBytes: number
   readonly crypto: HostCrypto
@@ -72,6 +67,8 @@ export interface ClosableStorage extends RecordStorage {
      */
     mergeOthers(merge: (other: RecordStorage) => Promise<boolean>): Promise<number>
   }
+  /** Removes all records in one step. No write may be pending. Folder-backed storage implements this method. */
+  clear?(): Promise<void>
   /** Called when the store closes. Must resolve when all writes are durable. */
   close?(): Promise<void>
   /**

@@ -28,10 +28,10 @@ export interface UnconfirmedState {
   /** The name of the store, CRDT or topic, or the id of the payload. */
   readonly name: string
   /**
-   * Why the state is unconfirmed: `'no-peer'` if no other member was available to receive it, `'timeout'` if no
-   * member confirmed in time, or `'disk'` if a map could not be saved in its `folder`.
+   * Why the state is unconfirmed: `'no-peer'` if no other member was available to receive it, or `'timeout'` if no
+   * member confirmed in time.
    */
-  readonly reason: 'no-peer' | 'timeout' | 'disk'
+  readonly reason: 'no-peer' | 'timeout'
   /** Whether the state remains on this node's disk. If so, the node recovers the state when it restarts. */
   readonly isOnDisk: boolean
   /** For a ring: the keys whose handoff was not confirmed, or whose work was cut off. */

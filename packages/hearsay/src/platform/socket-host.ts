@@ -18,7 +18,6 @@ import { parseSeedSource } from './discovery/parse-seed.ts'
 import { NodeCrypto } from './node-crypto.ts'
 import type { SocketSettings } from './options.ts'
 import { FilteredNetwork, type PacketFilter } from './packet-filter.ts'
-import { saveOnExit } from './save-on-exit.ts'
 import { SocketNetwork } from './socket-network.ts'
 import { LmdbStorage } from './storage/lmdb-storage.ts'
 import { openNewestCopy } from './storage/shared-folder.ts'
@@ -33,7 +32,6 @@ export class SocketHost implements NodeHost {
   readonly isAddressNew: boolean
   readonly crypto: HostCrypto = new NodeCrypto()
   readonly files: FileSystem = NODE_FILES
-  readonly saveOnExit: typeof saveOnExit = saveOnExit
   readonly maxHeapBytes: number = oldSpaceBytes()
   readonly #sockets: SocketNetwork
   readonly #driver: TimerDriver

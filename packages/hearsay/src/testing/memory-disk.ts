@@ -337,6 +337,9 @@ class Mount implements FileSystem {
 
   rename(from: string, to: string): Promise<void> {
     return attempt(() => {
+      const { folders } = this.#volume
+      const folder = folders.get(absolute(from))
+      if (folder !== undefined) return void folders.set(absolute(to), folder).delete(absolute(from))
       const file = this.#find(from)
       this.#volume.files.delete(absolute(from))
       this.#volume.files.set(absolute(to), file)
@@ -354,7 +357,8 @@ class Mount implements FileSystem {
   list(path: string): Promise<string[]> {
     const prefix = absolute(`${path}/x`).slice(0, -1)
     return attempt(() => {
-      const inside = [...this.#volume.files.keys()].filter((name) => name.startsWith(prefix))
+      const { files, folders } = this.#volume
+      const inside = [...files.keys(), ...folders.keys()].filter((name) => name.startsWith(prefix))
       return [...new Set(inside.map((name) => name.slice(prefix.length).split('/')[0] as string))]
     })
   }
@@ -391,7 +395,7 @@ class Mount implements FileSystem {
     const volume = this.#volume
     const folder = volume.folders.get(absolute(path)) ?? { storage: undefined, bytes: 0, lockedBy: undefined }
     if (folder.lockedBy !== undefined) throw new HearsayError('ERR_BUSY', `${path} is in use by another store`)
-    const failure = volume.writeError(1)
+    const failure = volume.writeError(Number(folder.storage === undefined))
     if (failure !== undefined) throw fileError(failure, path)
     volume.folders.set(absolute(path), folder)
     folder.lockedBy = this
@@ -483,6 +487,14 @@ class FolderStorage extends MemoryStorage implements ClosableStorage {
     }
     this.#undoLog.add(undo)
     this.#committed = Promise.resolve().then(() => this.#commit(undo, growth, onDurable))
+  }
+
+  async clear(): Promise<void> {
+    this.write(
+      Array.from(this.entries(''), ([key]) => [key, undefined]),
+      () => {},
+    )
+    await this.#committed
   }
 
   async retry(): Promise<void> {

@@ -210,8 +210,8 @@ export class SessionStore extends Store {
     const { timeoutMs } = this.#limits
     return this.#run(async () => {
       this.#map.assertReachable()
-      await this.#map.markCleared({ timeoutMs })
       await forEachKey(this.#map, timeoutMs, (key) => this.#destroy(key))
+      this.#map.holder.assertComplete()
     }, callback)
   }
 

@@ -124,8 +124,8 @@ export class KeyvStore {
   clear(): Promise<void> {
     return this.#map.use(async (map) => {
       const remove = (key: string): unknown => key.startsWith(this.#prefix) && map.change(key, DELETE, this.#limits)
-      if (!this.#isShared) await map.markCleared({ timeoutMs: this.#limits.timeoutMs }, this.#prefix)
-      if (!this.#isShared) return forEachKey(map, this.#limits.timeoutMs, remove)
+      if (!this.#isShared)
+        return forEachKey(map, this.#limits.timeoutMs, remove).then(() => map.holder.assertComplete())
       map.warn('ERR_BAD_OPTION', SHARED)
       throw badOption(SHARED)
     })

@@ -9,7 +9,7 @@ import { NO_MAJORITY } from './client.ts'
 import type { BaseContext } from './context.ts'
 
 /** How long a leaving member waits for its peers to learn that it no longer serves requests. */
-export const ANNOUNCE_MS = 1000
+const ANNOUNCE_MS = 1000
 
 /**
  * This node's membership of one ring: its weight, its quorum, its readiness and its leave. A subclass has the keys, and moves

@@ -9,7 +9,7 @@ import { ringRegistry } from './registry.ts'
 import { METHODS, REPLIES, reply } from './wire.ts'
 
 export type * from './api.ts'
-export { ANNOUNCE_MS, BaseRing, listNames } from './base-ring.ts'
+export { BaseRing, listNames } from './base-ring.ts'
 export { DEFAULT_TIMEOUT_MS, emptyRing, NO_MAJORITY, NOT_JOINED, REQUESTS } from './client.ts'
 export type { BaseContext } from './context.ts'
 export type { RingDescription } from './describe.ts'

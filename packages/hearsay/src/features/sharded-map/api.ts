@@ -41,12 +41,6 @@ export interface ShardedMapOptions<T = unknown> extends Pick<RingOptions, 'weigh
    * this option, and at most 512 MiB.
    */
   readonly maxBytes?: number | undefined
-  /**
-   * A folder in which the map outlasts a clean stop of all members, such as the restart of a single server. Nothing is
-   * written before then, so a crash of all members still loses the keys. The workers of a host can share it. It is created
-   * if its parent exists. Not with `requireQuorum`. Default: none.
-   */
-  readonly folder?: string | undefined
   /** Closes the map when aborted. */
   readonly signal?: AbortSignal | undefined
 }
@@ -55,7 +49,8 @@ export interface ShardedMapOptions<T = unknown> extends Pick<RingOptions, 'weigh
  * A map whose keys are divided among the members, and that survives the crash of a member. A write runs on the
  * key's owner, and resolves once the backups have it. If the owner fails, the operation is sent to the next one,
  * and takes effect once (Lee et al., "Implementing Linearizability at Large Scale and Low Latency", 2015). The keys are
- * in memory, so without the option `folder` they are lost when all members stop.
+ * in memory. With the node's option `dataDir`, each holder also stores a write before it acknowledges it, so the keys survive
+ * any stop of all members. A map with `requireQuorum` is never stored.
  *
  * Any member that has a key reads it locally. One member's operations on one key take effect in the order of the calls.
  *
@@ -64,7 +59,7 @@ export interface ShardedMapOptions<T = unknown> extends Pick<RingOptions, 'weigh
  *
  * An operation that fails with `ERR_TIMEOUT`, `ERR_ABORTED`, `ERR_CLOSED` or `ERR_MEMBER_LOST` may have taken effect. With
  * any other code it has changed nothing: `ERR_BAD_OPTION`, `ERR_NOT_PLAIN`, `ERR_TOO_LARGE`, `ERR_STORE_FULL`, `ERR_BUSY`,
- * `ERR_UNDECODABLE`, `ERR_EMPTY_RING`, or `ERR_UNAVAILABLE`.
+ * `ERR_UNDECODABLE`, `ERR_EMPTY_RING`, `ERR_UNAVAILABLE`, or `ERR_FILE` while a holder's disk is full or broken.
  *
  * `ready()` resolves when this node has its share of the keys, and every key has its backups. `close()` and `node.leave()`
  * hand both over.
@@ -114,7 +109,10 @@ export interface ShardedMap<T = unknown> extends Handle<ShardedMapEvents> {
   keys(options?: RequestOptions): AsyncIterableIterator<string>
   /** Resolves with the number of keys. It asks every owner. */
   size(options?: RequestOptions): Promise<number>
-  /** Deletes all keys, page by page. A key that is written meanwhile may remain or not. `timeoutMs` applies to each page. */
+  /**
+   * Deletes all keys, page by page. A key that is written meanwhile may remain or not. `timeoutMs` applies to each page.
+   * @throws {HearsayError} `ERR_UNAVAILABLE` if some keys are only on the disks of members that are down. The others are deleted.
+   */
   clear(options?: RequestOptions): Promise<void>
 }
 

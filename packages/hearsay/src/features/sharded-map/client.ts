@@ -264,7 +264,8 @@ export class MapClient {
     const { context, isCutOff } = this.#holder
     const { ownership, hasQuorum } = context
     const failsFast = request.groups.every((group) => group.every(({ options }) => options.failsFast))
-    const isEmpty = ownership.placement.candidates.length === 0 && ownership.isReady && hasQuorum()
+    const isEmpty =
+      ownership.placement.candidates.length === 0 && ownership.isReady && hasQuorum() && !this.#holder.isOpening
     const refusal = (failsFast ? this.checkReachable() : undefined) ?? (isEmpty ? emptyRing(context) : undefined)
     if (refusal !== undefined) return this.#fail(request, this.#definite(request, refusal))
     const member = ownership.hasJoined && !isCutOff ? this.#choose(request) : undefined
@@ -433,7 +434,7 @@ export class MapClient {
     const [asked] = request?.attempts ?? []
     if (asked === undefined) {
       if (!ownership.hasJoined) return this.#error('ERR_EMPTY_RING', NOT_JOINED)
-      if (ownership.placement.candidates.length === 0 && ownership.isReady)
+      if (ownership.placement.candidates.length === 0 && ownership.isReady && !this.#holder.isOpening)
         return this.#definite(request, emptyRing(context))
     }
     const obstacle = isCutOff ? NO_MAJORITY : 'its owner is unavailable, or the key is moving'

@@ -1,13 +1,13 @@
 import { errorMessage, HearsayError } from 'hearsay-common'
-import type { WaitOptions } from 'hearsay-common/io'
+import { fileError, type ReadyCheck } from 'hearsay-common/io'
 import type { ViewRegister } from '../../core/ports.ts'
 import type { UnconfirmedState } from '../../node/leave.ts'
+import { graceOf } from '../../node/startup/protocol/startup.ts'
 import type { Context } from '../../plugin-api/context.ts'
 import type { Finding } from '../../transport/ports.ts'
-import { ANNOUNCE_MS, type BaseContext, BaseRing, listNames, type RingStats } from '../ring/index.ts'
+import { type BaseContext, BaseRing, listNames, type RingStats } from '../ring/index.ts'
 import type { ShardedMapEvents } from './api.ts'
-import type { SavedShards } from './map-file.ts'
-import type { MapFolder } from './map-folder.ts'
+import type { MapDirectory } from './map-directory.ts'
 import type { ReplicationEvent } from './protocol/protocol.ts'
 import type { ReplicatedShards } from './protocol/replicated-shards.ts'
 import { type Replication, TOMBSTONE_MS } from './protocol/replication.ts'
@@ -21,7 +21,7 @@ const BYTES_PER_TOMBSTONE = 1024
 const MAX_REPORTED_KEYS = 10_000
 /** What to do about keys whose holders have all failed. */
 const AWAITED_ADVICE =
-  'repair the network, or give their keys up with node.remove(name, { prune: true }) or "hearsay remove --prune"'
+  'start them or repair the network, or give their keys up with node.remove(name, { prune: true }) or "hearsay remove --prune"'
 
 /** The settings and the services that a {@link Holder} needs from its plugin. */
 export interface HolderOptions {
@@ -30,11 +30,10 @@ export interface HolderOptions {
   readonly register: ViewRegister | undefined
   readonly backups: number
   readonly maxBytes: () => number
-  readonly folder: MapFolder | undefined
+  /** Set if this node stores the map. It may be used once `admission` has resolved. */
+  readonly storage: { readonly directory: MapDirectory; readonly admission: Promise<void> } | undefined
   /** Combines two values that were written on different sides of a partition. Without a result, the later one wins. */
   merge(ours: Uint8Array, theirs: Uint8Array): Uint8Array | undefined
-  /** Keeps the node from closing until a save has ended. */
-  track(saving: Promise<unknown>): void
   onStop(): void
 }
 
@@ -46,10 +45,11 @@ export class Holder extends BaseRing<ShardedMapEvents> {
   readonly #openedAt: number
   /** The members for which tombstones are kept, by name. One timer runs while there are any. */
   readonly #failed = new Map<string, { readonly instance: number; hasExited: boolean }>()
-  readonly #unwatch: (() => void) | undefined
-  #loading: Promise<void> | undefined
-  #saving: Promise<UnconfirmedState[]> | undefined
-  #tombstones = 0
+  /** Settles when this node has opened its copy on the disk. Until then, it owns no keys. */
+  readonly #opening: Promise<void> | undefined
+  #disk: 'none' | 'opening' | 'open' | HearsayError = 'none'
+  /** The ids of the members whose absence has been reported. */
+  #away: ReadonlySet<number> = new Set()
   #losses = 0
   #isOnProbation = true
   #isProgressDue = false
@@ -57,8 +57,8 @@ export class Holder extends BaseRing<ShardedMapEvents> {
   /** Call it within `run()`, so that the first events of the protocol find this holder. */
   constructor(plugin: Context, context: BaseContext, options: HolderOptions) {
     super(plugin, context)
-    const { host, node, ownership, hasQuorum, run } = context
-    const { layer, register, backups, maxBytes, folder } = options
+    const { host, node, ownership, hasQuorum } = context
+    const { layer, register, backups, maxBytes, storage } = options
     this.options = options
     this.#openedAt = host.elapsed()
     this.shards = this.#replication = layer.open(ownership, {
@@ -67,19 +67,19 @@ export class Holder extends BaseRing<ShardedMapEvents> {
       backups,
       maxBytes,
       register,
-      openedAt: host.wallClock(),
-      hasSavedCopies: folder !== undefined,
+      graceMs: graceOf(plugin.settings.swim),
+      wallClock: () => host.wallClock(),
       elapsed: () => host.elapsed(),
       hasQuorum,
       resolve: (...conflict) => this.#resolve(...conflict),
     })
-    this.#unwatch = folder?.watch({
-      reload: () => run(() => this.#replication.reload()),
-      freeze: (withBackups) => this.#freeze(withBackups),
-      isOnlyOwner: () => ownership.placement.candidates.every(({ name }) => name === node.name),
-    })
-    // Another member may still bring a file with keys that this map has never had.
-    if (folder !== undefined) this.#replication.keepTombstones(TOMBSTONE_MS)
+    this.#opening = storage && this.#open(storage)
+    this.#opening?.catch(() => {}) // it is a finding, and `ready()` rejects
+  }
+
+  /** Whether this node will own keys as soon as it has opened its copy on the disk. */
+  get isOpening(): boolean {
+    return this.#disk === 'opening'
   }
 
   get maxTombstones(): number {
@@ -90,9 +90,8 @@ export class Holder extends BaseRing<ShardedMapEvents> {
   tombstone(dot: Dot): Entry | undefined {
     const replication = this.#replication
     const now = this.context.host.elapsed()
-    if (!replication.mayBeSplit) this.#tombstones = 0
     if (replication.isAlone && now - this.#openedAt < TOMBSTONE_MS) replication.keepTombstones(60_000) // it may meet a cluster
-    if (!replication.mayBeSplit || this.#tombstones++ >= this.maxTombstones) return undefined
+    if (!replication.mayBeSplit || replication.local.tombstones >= this.maxTombstones) return undefined
     return new Entry(dot, undefined, now + TOMBSTONE_MS)
   }
 
@@ -102,23 +101,25 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     return new HearsayError('ERR_UNAVAILABLE', `${problem} (${this.#listAwaited()}): ${AWAITED_ADVICE}`)
   }
 
+  /** Call it after deleting all keys. @throws {HearsayError} `ERR_UNAVAILABLE` if a missing member may bring some back. */
+  assertComplete(): void {
+    if (this.shards.awaited.length === 0) return
+    throw new HearsayError('ERR_UNAVAILABLE', `${this.#describeAwaited()}, so those remain: ${AWAITED_ADVICE}`)
+  }
+
   onEvent(event: ReplicationEvent): void {
     const { host, run } = this.context
+    if (event.type === 'awaiting') this.#onAwaiting()
     if (event.type === 'send-due') host.afterCallback(() => run(() => this.#replication.flush()))
-    else if (event.type === 'load-due') this.#loading = this.#load(this.options.folder as MapFolder)
     else if (event.type === 'failed') this.#onFailed(event.name, event.instance)
     else if (event.type === 'loss') this.#onLoss(event.members)
     else if (event.type === 'rejected') this.plugin.countDrop('ERR_OUT_OF_RANGE')
-    else {
-      for (const { name, instance, id } of event.type === 'awaiting' ? this.shards.awaited : [])
-        this.#checkExit(name, instance, () => run(() => this.#replication.onExited(id)))
-      this.#scheduleProgress()
-    }
+    else this.#scheduleProgress()
   }
 
   override updateWeight(): void {
     this.#isOnProbation &&= this.#mustWaitForVote()
-    super.updateWeight(!this.#isOnProbation)
+    super.updateWeight(this.#mayOwnKeys)
   }
 
   override onProgress(): void {
@@ -126,17 +127,18 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     super.onProgress()
   }
 
-  /** Saves the shards if no member is left to take them, and otherwise reports the `keys`. */
-  override async conclude(keys: readonly string[], limits: WaitOptions): Promise<UnconfirmedState[]> {
-    const { folder } = this.options
-    const hasNoOwner = (): boolean => this.context.ownership.placement.candidates.length === 0
-    if (folder !== undefined && this.#saving === undefined && !this.isStopped && hasNoOwner()) {
-      const isAgreed = (): boolean => this.#replication.isOwnerless || !hasNoOwner()
-      await this.waiters.wait(isAgreed, { ...limits, timeoutMs: ANNOUNCE_MS }).catch(() => {})
-      if (!hasNoOwner() && !this.#saving) return this.conclude(await this.handOver(limits), limits)
-      if (!this.isStopped) this.options.track((this.#saving ??= this.#save(folder)))
-    }
-    return this.#saving ?? (keys.length === 0 ? [] : [this.reportKeys(keys)])
+  /** Keys on a disk need no other member. They are reported only if one is waiting for them. */
+  override conclude(keys: readonly string[]): UnconfirmedState[] {
+    const state = { ...this.reportKeys(keys), isOnDisk: this.#disk === 'open' }
+    return keys.length === 0 || (state.isOnDisk && state.reason === 'no-peer') ? [] : [state]
+  }
+
+  override describeWait(): string {
+    const busy = this.options.storage?.directory.busy
+    if (this.#disk === 'opening' && this.context.ownership.hasJoined)
+      return 'it has not opened its copy on the disk yet'
+    if (!this.#replication.isWaitingForDisks) return super.describeWait()
+    return busy ? `a process that is not a member is using ${busy}` : 'it waits for the members that stopped last'
   }
 
   override findings(): Finding[] {
@@ -144,7 +146,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     const { backups } = this.options
     const holders = this.shards.view?.placement.candidates.length ?? Number.POSITIVE_INFINITY
     const findings = super.findings()
-    if (ownership.self.weight > 0 && holders <= backups) {
+    if (ownership.self.weight > 0 && holders <= backups && this.#disk !== 'open') {
       const message = `${settings.subject} needs ${backups + 1} members for its backups, but has ${holders}, so a crash can lose keys`
       findings.push({
         code: 'ERR_NO_BACKUP',
@@ -152,9 +154,11 @@ export class Holder extends BaseRing<ShardedMapEvents> {
         advice: 'start more members that open the map with a weight above 0',
       })
     }
-    if (this.shards.awaited.length > 0) {
-      const message = `${settings.subject} has keys whose only copies are on failed members: ${this.#listAwaited()}`
-      findings.push({ code: 'ERR_UNAVAILABLE', message, advice: AWAITED_ADVICE })
+    if (this.shards.awaited.length > 0)
+      findings.push({ code: 'ERR_UNAVAILABLE', message: this.#describeAwaited(), advice: AWAITED_ADVICE })
+    if (typeof this.#disk === 'object') {
+      const message = `${settings.subject} keeps no keys on this node: ${this.#disk.message}`
+      findings.push({ code: 'ERR_FILE', message, advice: 'resolve that, and restart the process' })
     }
     return findings
   }
@@ -174,7 +178,16 @@ export class Holder extends BaseRing<ShardedMapEvents> {
   }
 
   protected override get hasKeys(): boolean {
-    return !this.#isOnProbation && this.isHandedOver
+    return this.#mayOwnKeys && this.isHandedOver
+  }
+
+  get #mayOwnKeys(): boolean {
+    return !this.#isOnProbation && (this.#disk === 'none' || this.#disk === 'open')
+  }
+
+  protected override readyCheck(): ReadyCheck {
+    const { catchUp, describeWait } = super.readyCheck()
+    return { catchUp: (signal) => Promise.all([this.#opening, catchUp(signal)]), describeWait }
   }
 
   /** A map without owners has no backups, so its copies are never settled. */
@@ -193,7 +206,6 @@ export class Holder extends BaseRing<ShardedMapEvents> {
 
   protected override onStop(): void {
     const { ownership, run } = this.context
-    this.#unwatch?.()
     run(() => this.options.layer.close(ownership.ring))
     this.options.onStop()
   }
@@ -219,6 +231,25 @@ export class Holder extends BaseRing<ShardedMapEvents> {
 
   #listAwaited(): string {
     return listNames(this.shards.awaited.map(({ name }) => name))
+  }
+
+  #describeAwaited(): string {
+    return `${this.context.settings.subject} has keys whose only copies are on failed members: ${this.#listAwaited()}`
+  }
+
+  /** The process of a member with a disk may end, but only an operator can say that the disk will not return. */
+  #onAwaiting(): void {
+    const { run, warn, host } = this.context
+    const { awaited, restoredIn } = this.shards
+    for (const { name, instance, id, hasDisk } of awaited) {
+      const onExited = (): void => run(() => this.#replication.onExited(id))
+      if (!hasDisk) this.#checkExit(name, instance, onExited)
+      else if (this.plugin.membership.serf.layer.isPruned(name)) host.defer(onExited)
+    }
+    if (this.requiresQuorum || restoredIn === undefined) return
+    if (awaited.some(({ id }) => !this.#away.has(id)))
+      warn('ERR_UNAVAILABLE', `the keys on the disks of ${this.#listAwaited()} are empty until those members return`)
+    this.#away = new Set(awaited.map(({ id }) => id))
   }
 
   #onLoss(members: readonly string[]): void {
@@ -267,53 +298,19 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     host.schedule(TOMBSTONE_MS / 3, () => this.#reviewFailed())
   }
 
-  /** Saves the shards that only this node will save, for a map that has no owner left. */
-  async #save(folder: MapFolder): Promise<UnconfirmedState[]> {
-    const { kind, name, subject } = this.context.settings
+  async #open({ directory, admission }: NonNullable<HolderOptions['storage']>): Promise<void> {
+    this.#disk = 'opening'
     try {
-      await this.#loading
-      const saved = this.#freeze(false)
-      if (saved !== undefined) await folder.save(saved)
-      return []
+      await admission
+      await directory.open(this.#replication)
+      this.#disk = 'open'
     } catch (error) {
-      return [
-        {
-          kind,
-          name,
-          reason: 'disk',
-          isOnDisk: false,
-          message: `${subject} could not be saved: ${errorMessage(error)}`,
-        },
-      ]
+      this.#disk = fileError(error, 'the data directory')
+      if (!this.isStopped) this.context.warn('ERR_MAP_FILE', `it cannot be stored: ${errorMessage(this.#disk)}`)
+      throw this.#disk
     } finally {
-      this.stop()
+      if (!this.isStopped) this.updateWeight()
     }
-  }
-
-  #freeze(withBackups: boolean): SavedShards | undefined {
-    this.#unwatch?.()
-    const shards = this.context.run(() => this.#replication.freeze(withBackups))
-    const isEmpty = shards.every(([, copy]) => copy.size + copy.tombstones === 0)
-    const { clears, time } = this.shards
-    return isEmpty && (clears.latest === 0 || clears.latest < time - 1000 * TOMBSTONE_MS)
-      ? undefined
-      : { shards, savedAt: time, clears }
-  }
-
-  /** Runs once all members have agreed on a view with this node, so no other member is still saving. */
-  async #load(folder: MapFolder): Promise<void> {
-    const { host, ownership, run } = this.context
-    const saved = await folder.load(() => !this.isStopped && ownership.self.weight > 0)
-    const { clears } = this.shards
-    for (const one of saved) clears.merge(one.clears)
-    for (const one of saved)
-      for (const [prefix, time] of clears.missedBy(one.clears, one.savedAt))
-        for (const [, copy] of one.shards) copy.clear(prefix, time)
-    const shards = saved.flatMap((one) => one.shards)
-    // In one turn, because the process may exit at any other.
-    if (!this.isStopped) run(() => shards.forEach(([id, copy]) => this.#replication.restore(id, copy)))
-    await new Promise<void>((resolve) => host.defer(resolve))
-    run(() => this.#replication.onLoaded())
   }
 
   #resolve(dot: Dot, ours: Entry, theirs: Entry): Entry {
@@ -321,7 +318,8 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     const later = ours.version - theirs.version || ours.writer - theirs.writer
     const winner = later > 0 ? ours : theirs
     if (ours.isFinal !== theirs.isFinal) return ours.isFinal ? ours : theirs
-    if (later === 0 || (ours.isTombstone && theirs.isTombstone)) return winner
+    // Equal values come from a write that was retried after a crash.
+    if (later === 0 || String(ours.value) === String(theirs.value)) return winner
     counters.conflicts++
     const merged = ours.value && theirs.value && this.options.merge(ours.value, theirs.value)
     if (merged !== undefined) return new Entry(dot, merged, Math.max(ours.expiresAt, theirs.expiresAt))

@@ -1,8 +1,10 @@
-import { badOption, ByteReader, checkNoOptions, DecodeError, integers, type Rules } from 'hearsay-common'
+import { ByteReader, checkNoOptions, DecodeError, integers, type Rules } from 'hearsay-common'
 import { MAX_BACKUPS } from '../../core/placement.ts'
 import { unpackTraceContext } from '../../core/trace-context.ts'
 import type { Plugin } from '../../node/plugin.ts'
 import { resolveCodec } from '../../plugin-api/codec.ts'
+import { dataDirectory } from '../../plugin-api/data-directory.ts'
+import { diskMonitor } from '../../plugin-api/disk-monitor.ts'
 import { checkOpening, openedWith, reuse } from '../../plugin-api/handle.ts'
 import { partition } from '../partition/index.ts'
 import { baseSettings, MAP_PREFIX, RING_RULES, ringRegistry } from '../ring/index.ts'
@@ -10,7 +12,7 @@ import { rpc } from '../rpc/index.ts'
 import type { ShardedMapApi, ShardedMapOptions } from './api.ts'
 import { Connections, type Serve } from './connections.ts'
 import { Holder } from './holder.ts'
-import { MapFolder } from './map-folder.ts'
+import { MapDirectory } from './map-directory.ts'
 import { MapService, mergeSessions } from './map-service.ts'
 import { REPLICATION_EVENTS, REPLICATION_PROTOCOL } from './protocol/protocol.ts'
 import { ReplicationLayer } from './protocol/replication-layer.ts'
@@ -29,7 +31,6 @@ export { CONDITIONS, GENERATION_MARK, MAX_TTL_MS, OPERATIONS } from './wire.ts'
 const HEAP_SHARE = 1 / 5
 const MAX_DEFAULT_BYTES = 512 * 1024 * 1024
 const { weight, tags, requireQuorum, codec, signal } = RING_RULES
-const folder = { expected: 'the path of a folder', test: (value: unknown) => typeof value === 'string' && value !== '' }
 const RULES: Rules<ShardedMapOptions> = {
   codec,
   backups: integers(0, MAX_BACKUPS),
@@ -37,7 +38,6 @@ const RULES: Rules<ShardedMapOptions> = {
   weight,
   tags,
   requireQuorum,
-  folder,
   signal,
 }
 
@@ -59,8 +59,10 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
       const calls = context.use(rpc())
       const quorum = context.use(partition()).partition
       const replication = context.mount(REPLICATION_PROTOCOL, (env) => new ReplicationLayer(env))
-      /** The node closes only when its files are complete, even after the leave's timeout. */
-      const saves = new Set<Promise<unknown>>()
+      const data = context.use(dataDirectory)
+      const monitor = context.use(diskMonitor())
+      /** The node closes only when the last writes are on the disk, even after the leave's timeout. */
+      let closing: Promise<unknown> | undefined
       const maps = new Map<string, OpenShardedMap<unknown>>()
       let mapsWithDefault = 0
       const defaultMaxBytes = (): number =>
@@ -82,7 +84,7 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
       const connections = new Connections(context, serve)
       for (const type of REPLICATION_EVENTS)
         replication.on(type, (event) => maps.get(event.ring.slice(MAP_PREFIX.length))?.holder.onEvent(event))
-      context.hook('close', async () => void (await Promise.all(saves)))
+      context.hook('close', async () => void (await closing))
       context.hook('drain', async ({ signal: ends }) => {
         for (const map of [...maps.values()]) await map.flush({ signal: ends })
       })
@@ -108,9 +110,15 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
         return response
       })
       const open = (name: string, options: ShardedMapOptions): OpenShardedMap<unknown> => {
-        const { maxBytes, backups = 1, folder: path } = options
+        const { maxBytes, backups = 1 } = options
         const format = resolveCodec(options.codec ?? 'structured')
         const settings = baseSettings('sharded map', name, options)
+        const { dataDir } = context.settings
+        // The voters of a quorum have no disk, so they could not say which stored copy is current.
+        const directory =
+          dataDir === undefined || settings.requireQuorum || settings.weight === 0
+            ? undefined
+            : new MapDirectory(context, monitor, dataDir, name, settings.subject)
         const holder = rings.open(
           MAP_PREFIX + name,
           settings,
@@ -120,10 +128,10 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
               register: settings.requireQuorum ? quorum?.views : undefined,
               backups,
               maxBytes: maxBytes === undefined ? defaultMaxBytes : () => maxBytes,
-              folder: path === undefined ? undefined : new MapFolder(context, path, settings),
+              storage: directory && { directory, admission: data.open().then(async () => void (await closing)) },
               merge: (ours, theirs) => mergeSessions(format, ours, theirs),
-              track: (saving) => void saves.add(saving),
               onStop() {
+                if (directory !== undefined) closing = Promise.all([closing, directory.close()])
                 maps.delete(name)
                 mapsWithDefault -= Number(maxBytes === undefined)
                 map.onStopped()
@@ -140,10 +148,6 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
           checkOpening(context, { kind: 'sharded map', name, maxBytes: 100 }, options, RULES)
           const existing = maps.get(name)
           if (existing !== undefined) return reuse('sharded map', existing, options) as never
-          if (options.folder !== undefined && options.requireQuorum === true)
-            throw badOption(
-              'folder cannot be combined with requireQuorum, because saved keys may return late: remove one',
-            )
           return context.run(() => openedWith(open(name, options), options)) as never
         },
       }

@@ -20,6 +20,7 @@ export function backupsOf({ participants }: RingDescription, key: string): strin
     instance: id,
     host,
     backups,
+    hasDisk: false,
   }))
   const [, ...backups] = new View({ number: 0, digest: 0 }, members).holdersOf(shardOf(key))
   return backups.map(({ name }) => name)

@@ -6,7 +6,6 @@ import { HANDLERS, writerFor } from '../ring/index.ts'
 import { applyCount, type Count, encodeSum, RecentCounts } from './count.ts'
 import type { Holder } from './holder.ts'
 import { MemoryLimit } from './memory.ts'
-import { readPrefix } from './protocol/clears.ts'
 import type { LocalShard, ReplicatedShards } from './protocol/replicated-shards.ts'
 import type { Reply } from './protocol/requests.ts'
 import {
@@ -172,7 +171,8 @@ export class MapService {
   #removeExpired(key: string, shard: LocalShard): Uint8Array {
     const now = this.#now
     const entry = shard.get(key)
-    if (entry === undefined || entry.expiresAt > now) return this.#describe(entry, now, { type: OPERATIONS.get })
+    if (entry?.isTombstone !== false || entry.expiresAt > now)
+      return this.#describe(entry, now, { type: OPERATIONS.get })
     this.#shards.remove(shard, [key])
     return NOTHING
   }
@@ -187,7 +187,8 @@ export class MapService {
     const writer = writerFor()
     const hasRoom = !isLazyBatch && this.#evictFor(key, shard, operations)
     const now = this.#now
-    const stored = shard.get(key)
+    const found = shard.get(key)
+    const stored = found?.isTombstone === true && found.expiresAt <= now ? undefined : found // the sweep removes it
     const first = this.#shards.nextStamp(shard)
     let entry = stored !== undefined && stored.expiresAt > now ? stored : undefined
     let last: Stamp | undefined
@@ -202,6 +203,7 @@ export class MapService {
             : this.#apply(operation, entry, stamp, now)
         if (writer.length + outcome.response.length > MAX_RESULT_BYTES - 8) break
         if ('entry' in outcome) {
+          if (!isLazyBatch) this.#assertStorable(shard)
           const isChecked = type === OPERATIONS.count || (type === OPERATIONS.cache && hasRoom)
           const refusal = isChecked ? undefined : this.#memory.checkRoom(shard, key, outcome.entry)
           if (type === OPERATIONS.save) this.#useReserve(shard, key, entry, outcome.entry, refusal)
@@ -223,6 +225,14 @@ export class MapService {
     const mode = isLazyBatch ? 'lazy' : operations.every(isOfStore) ? 'quiet' : 'normal'
     this.#shards.write(shard, change, undefined, mode)
     return response
+  }
+
+  /** Refuses a write that would only wait for a disk. @throws {HearsayError} `ERR_FILE` */
+  #assertStorable({ backups }: LocalShard): void {
+    const failed = this.#shards.hasDiskFailed ? this.#holder.context.node : backups.find((link) => link.hasDiskFailed)
+    if (failed === undefined) return
+    const problem = `${this.subject} cannot store a write, because the disk of ${failed.name} is full or broken`
+    throw new HearsayError('ERR_FILE', `${problem}: see that node's findings`)
   }
 
   /** Lets a session that exists change in spite of a refusal. @throws {HearsayError} The refusal. */
@@ -261,7 +271,7 @@ export class MapService {
    * digest of the view, the number of owners, the next shard, the number of keys, and for `keys` the keys.
    */
   async scan(request: ByteReader): Promise<Uint8Array> {
-    const kind = request.integer('a kind of scan', 0, SCANS.markCleared)
+    const kind = request.integer('a kind of scan', 0, SCANS.clear)
     let next = request.integer('a shard', 0, SHARD_COUNT - 1)
     const { ownership, run } = this.#holder.context
     const shards = this.#shards
@@ -270,7 +280,7 @@ export class MapService {
     if (lazy.length > 0) await Promise.all(lazy.map((shard) => new Promise((resolve) => shard.afterPending(resolve))))
     if (restoredIn === undefined || shards.restoredIn !== restoredIn || !ownership.isReady || !ownership.isInTerm)
       return NOTHING
-    if (shards.awaited.length > 0)
+    if (shards.awaited.length > 0 && this.#holder.requiresQuorum)
       throw new HearsayError(
         'ERR_UNAVAILABLE',
         `some keys of ${this.subject} are only on failed members: see node.findings()`,
@@ -280,10 +290,6 @@ export class MapService {
     const keys: string[] = []
     const writes: Promise<boolean>[] = []
     let count = 0
-    if (kind === SCANS.markCleared) {
-      shards.clears.add(readPrefix(request), shards.time)
-      next = SHARD_COUNT
-    }
     if (kind === SCANS.size) {
       count = await this.#countKeys(now)
       if (shards.restoredIn !== restoredIn) return NOTHING

@@ -450,6 +450,7 @@ describe('a faulty member of a sharded map', () => {
       instance: id,
       host: '',
       backups: 1,
+      hasDisk: false,
     }))
     const send = Reflect.get(Link.prototype, 'send')
     vi.spyOn(Link.prototype, 'send').mockImplementation(function (this: Link, record, write) {

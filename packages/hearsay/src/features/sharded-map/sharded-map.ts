@@ -209,14 +209,9 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     return (await this.#scan(SCANS.size, 0, options)).count
   }
 
-  /** @internal Call it before deleting all keys with a prefix. It keeps a server that is still stopped from bringing them back. */
-  async markCleared(options: RequestOptions, prefix = ''): Promise<void> {
-    if (this.holder.options.folder !== undefined) await this.#scan(SCANS.markCleared, 0, options, prefix)
-  }
-
   async clear(options: RequestOptions = {}): Promise<void> {
-    await this.markCleared(options)
     for (let from = 0; from < SHARD_COUNT; ) from = (await this.#scan(SCANS.clear, from, options)).next
+    this.holder.assertComplete()
   }
 
   protected override readyCheck(): ReadyCheck {
@@ -229,7 +224,7 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
   protected override async release(options: LeaveOptions): Promise<UnconfirmedState[]> {
     const { holder } = this
     const [keys] = holder.isClosed ? [] : await Promise.all([holder.handOver(options), this.flush(options)])
-    const unconfirmed = keys === undefined ? [] : await holder.conclude(keys, options)
+    const unconfirmed = keys === undefined ? [] : holder.conclude(keys)
     holder.stop()
     return unconfirmed
   }

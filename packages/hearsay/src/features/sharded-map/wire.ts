@@ -31,7 +31,7 @@ export const OPERATIONS = {
   count: 12,
 } as const
 /** The operations on all keys. */
-export const SCANS = { keys: 0, size: 1, clear: 2, markCleared: 3 } as const
+export const SCANS = { keys: 0, size: 1, clear: 2 } as const
 /** The conditions of a write. A higher number is a version. */
 export const CONDITIONS = { always: 0, absent: 1, present: 2, notDestroyed: 3 } as const
 /** What `count` does with its amount. It has one of these in place of a condition. */
@@ -53,6 +53,7 @@ const ERRORS: readonly HearsayErrorCode[] = [
   'ERR_UNDECODABLE',
   'ERR_NOT_PLAIN',
   'ERR_UNAVAILABLE',
+  'ERR_FILE',
 ]
 
 /** An empty response. */

@@ -1,5 +1,4 @@
 import type { ByteReader, ByteWriter } from 'hearsay-common'
-import { Clears } from './clears.ts'
 import type { Ballot } from '../../../core/ports.ts'
 import { SHARD_COUNT } from '../../../core/placement.ts'
 import type { Stamp } from './shard-copy.ts'
@@ -8,6 +7,8 @@ import type { Work } from './work.ts'
 
 /** The most members that the views of a history have together. */
 const MAX_MEMBERS = 16_384
+/** How many collected views a history remembers. All views before those count as collected. */
+const MAX_COLLECTED = 1024
 
 /** A member's copy of the shard `id`, and the number of the view in which it has got it. */
 interface LocalCopy {
@@ -38,13 +39,21 @@ interface Outage {
 export class History {
   /** The ids of the members that are known not to return. */
   readonly exited: Set<number> = new Set()
-  readonly clears: Clears = new Clears()
   #settled = 0
   #views: PastView[] = []
+  /** The views with disks whose writes a later settled view has collected: the highest number for each digest. */
+  readonly #collected = new Map<number, number>()
+  /** The highest number of a collected view that has been forgotten. */
+  #forgotten = 0
 
   /** The cost of judging one shard. */
   get cost(): number {
     return this.#views.reduce((sum, { view }) => sum + view.members.length, 1)
+  }
+
+  /** The highest number of a view. */
+  get latest(): number {
+    return this.#views.reduce((highest, { view }) => Math.max(highest, view.number), this.#settled)
   }
 
   /** Returns whether this history has a view, or a later one, which has then inherited all that came before. */
@@ -56,33 +65,90 @@ export class History {
     this.#insert([{ view, uncollected: new Set(view.members.map(({ id }) => id)) }])
   }
 
+  /** Returns whether a member is in any of the views. */
+  has(id: number): boolean {
+    return this.#views.some(({ view }) => view.has(id))
+  }
+
+  /** Returns whether a later settled view has the writes of a view with disks, apart from those that it still awaits. */
+  hasCollected({ number, digest }: Ballot): boolean {
+    return number <= (this.#collected.get(digest) ?? this.#forgotten)
+  }
+
+  /**
+   * The history that has settled later wins. With disks, the other one may come from the other side of a partition, so its
+   * views stay until they are collected too.
+   */
   merge(other: History): void {
-    const others = other.#settled > this.#settled ? this.#views : other.#views
-    if (other.#settled > this.#settled) this.#views = other.#views
-    this.#settled = Math.max(this.#settled, other.#settled)
-    this.clears.merge(other.clears)
+    const [older, newer] = other.#settled > this.#settled ? [this, other] : [other, this]
+    const others = older.#views
+    const isDiverged = ({ view }: PastView): boolean =>
+      view.hasDisks && view.number <= older.#settled && !newer.hasCollected(view) && !newer.#find(view)
+    const remaining = newer.#views.flatMap(({ view, uncollected }) => {
+      if (!view.hasDisks || !older.hasCollected(view)) return { view, uncollected }
+      const left = [...uncollected].filter((id) => older.#find(view)?.uncollected.has(id))
+      return left.length === 0 ? [] : { view, uncollected: new Set(left) }
+    })
+    this.#views = [...others.filter(isDiverged), ...remaining]
+    this.#settled = newer.#settled
     this.#insert(others)
+    this.#forgotten = Math.max(this.#forgotten, other.#forgotten)
+    this.#collect(other.#collected)
     for (const id of other.exited) this.exited.add(id)
   }
 
   /** Records that all holders in `view` have the newest copies that its members had. */
   settle(view: View, awaited: readonly Outage[]): void {
     const kept = awaited.map((outage) => ({ view: outage.view, uncollected: outage.missing }))
+    const earlier = this.#views.filter((past) => past.view.hasDisks && past.view.number < view.number)
+    this.#collect(earlier.map((past) => [past.view.digest, past.view.number]))
     this.#views = [...kept, { view, uncollected: new Set(view.members.map(({ id }) => id)) }]
     this.#settled = view.number
     for (const id of this.exited) if (!kept.some(({ uncollected }) => uncollected.has(id))) this.exited.delete(id)
   }
 
-  /** @param awaitsExit - Whether a missing member is awaited until it is known to have exited. */
-  outagesIn(current: View, awaitsExit: boolean): Outages {
-    const present = new Set(current.members.map(({ id }) => id))
+  /**
+   * @param present - The members of the current view, and those whose disks they have.
+   * @param isExclusive - Whether a shard waits for a missing member until that is known to have exited.
+   */
+  outagesIn(present: ReadonlySet<number>, isExclusive: boolean): Outages {
     for (const id of present) this.exited.delete(id)
     const outages = this.#views.map(({ view, uncollected }) => {
-      const missing = [...uncollected].filter((id) => !present.has(id))
-      const lost = missing.filter((id) => !awaitsExit || this.exited.has(id))
-      return { view, missing: new Set(missing), lost: new Set(lost) }
+      const missing = view.members.filter(({ id }) => uncollected.has(id) && !present.has(id))
+      const lost = missing.filter(({ id, hasDisk }) => !(isExclusive || hasDisk) || this.exited.has(id))
+      return { view, missing: new Set(missing.map(({ id }) => id)), lost: new Set(lost.map(({ id }) => id)) }
     })
-    return new Outages(outages.filter(({ view, missing }) => view.mayBeOnlyOn(missing)))
+    return new Outages(
+      outages.filter(({ view, missing }) => view.mayBeOnlyOn(missing)),
+      isExclusive,
+    )
+  }
+
+  /** Returns whether a member of `current` has been running since a settled view, and so knows that none has followed. */
+  isUnbrokenIn(current: View): boolean {
+    const isLast = (view: View): boolean => view.number <= this.#settled && !this.hasCollected(view)
+    return this.#views.some(({ view }) => isLast(view) && view.members.some(({ id }) => current.has(id)))
+  }
+
+  /** Returns whether some owner with a disk is missing, which may have seen a later view than all that are present. */
+  lacksOwner(present: ReadonlySet<number>): boolean {
+    const isMissing = ({ id, hasDisk }: ViewMember): boolean => hasDisk && !present.has(id) && !this.exited.has(id)
+    return this.#views.some(({ view }) => !this.hasCollected(view) && view.placement.candidates.some(isMissing))
+  }
+
+  /**
+   * Returns a test for the shards on the disk of some members. One is obsolete if the view in which it was stored has been
+   * collected, unless that disk is still among its holders, or is awaited for it.
+   */
+  obsoleteIn(ids: readonly number[]): (shard: number, storedIn: Ballot) => boolean {
+    const wanting = this.#views.filter(
+      ({ view, uncollected }) =>
+        view.number <= this.#settled &&
+        view.placement.candidates.some(({ id }) => uncollected.has(id) && ids.includes(id)),
+    )
+    return (shard, storedIn) =>
+      this.hasCollected(storedIn) &&
+      !wanting.some(({ view, uncollected }) => !this.hasCollected(view) || view.isOnlyOn(shard, uncollected))
   }
 
   /** Returns whether the ring has settled without a member's copy, and does not wait for it. */
@@ -94,7 +160,7 @@ export class History {
   }
 
   write(into: ByteWriter): void {
-    this.clears.write(into)
+    for (const number of [this.#forgotten, this.#collected.size, ...[...this.#collected].flat()]) into.integer(number)
     for (const number of [this.#settled, this.#views.length]) into.integer(number)
     for (const { view, uncollected } of this.#views) {
       view.write(into)
@@ -105,7 +171,9 @@ export class History {
   /** @throws {DecodeError} */
   static read(from: ByteReader, maxNumber: number): History {
     const history = new History()
-    history.clears.merge(Clears.read(from))
+    history.#forgotten = from.integer('a view number', 0, maxNumber)
+    for (let left = from.integer('the number of views', 0, MAX_COLLECTED); left > 0; left--)
+      history.#collected.set(from.integer('a digest'), from.integer('a view number', 0, maxNumber))
     history.#settled = from.integer('a view number', 0, maxNumber)
     for (let left = from.count('views'), room = MAX_MEMBERS; left > 0; left--) {
       const view = View.read(from, maxNumber, room)
@@ -121,6 +189,20 @@ export class History {
     return history
   }
 
+  #find({ number, digest }: Ballot): PastView | undefined {
+    return this.#views.find(({ view }) => view.number === number && view.digest === digest)
+  }
+
+  #collect(views: Iterable<readonly [digest: number, number: number]>): void {
+    const collected = this.#collected
+    for (const [digest, number] of views) if (!this.hasCollected({ number, digest })) collected.set(digest, number)
+    if (collected.size <= MAX_COLLECTED) return
+    for (const [digest, number] of [...collected].sort((a, b) => b[1] - a[1]).slice(MAX_COLLECTED)) {
+      this.#forgotten = Math.max(this.#forgotten, number)
+      collected.delete(digest)
+    }
+  }
+
   /** Of the unsettled views with the same members, the latest stands for all. */
   #insert(views: readonly PastView[]): void {
     const later = new Map<number, PastView>()
@@ -134,9 +216,11 @@ export class History {
 /** Finds the shards of which a view has not collected every write. */
 export class Outages {
   readonly #outages: readonly Outage[]
+  readonly #isExclusive: boolean
 
-  constructor(outages: readonly Outage[]) {
+  constructor(outages: readonly Outage[], isExclusive: boolean) {
     this.#outages = outages
+    this.#isExclusive = isExclusive
   }
 
   /**
@@ -144,6 +228,11 @@ export class Outages {
    * @param writtenIn - The view of its newest copy, whose owner had collected the writes of all earlier views.
    */
   isAwaited(shard: number, writtenIn: number): boolean {
+    return this.#isExclusive && this.isAway(shard, writtenIn)
+  }
+
+  /** Returns whether a missing member may return with writes of a shard. */
+  isAway(shard: number, writtenIn = 0): boolean {
     return this.#outages.some((outage) => outage.view.number >= writtenIn && isAwaited(outage, shard))
   }
 

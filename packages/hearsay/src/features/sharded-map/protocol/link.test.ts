@@ -29,9 +29,11 @@ it('delivers each record once and in order, and confirms it only then, whichever
       from.link.onTick()
       from.link.flush()
       for (const [header, bytes] of from.sent.splice(0).filter(() => losses[messages++] !== true)) {
-        if (link.isNext(header)) received.push(...readRecords(bytes, { now: 0, maxVersion: 0, maxView: 0 }))
+        const isNext = link.isNext(header)
+        if (isNext) received.push(...readRecords(bytes, { now: 0, maxVersion: 0, maxView: 0 }))
         link.remoteId = header.from
         link.onHeader(header)
+        if (isNext) link.acknowledge(header, true)
       }
     }
     for (let tick = 0; tick < 200; tick++) {

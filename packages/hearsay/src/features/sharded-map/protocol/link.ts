@@ -27,7 +27,7 @@ export type WriteMode = 'normal' | 'quiet' | 'lazy'
 export interface SentWrite {
   state: 'pending' | 'committed' | 'aborted'
   readonly mode: WriteMode
-  /** Called when one more member has it. */
+  /** Called when one more member has stored it. */
   onStored(): void
 }
 
@@ -76,6 +76,7 @@ export class Link {
   backlog = 0
   /** Whether the member has reached its limit on memory. */
   isFull = false
+  hasDiskFailed = false
   isClosed = false
   readonly #owner: LinkOwner
   #unacknowledged: Batch[] = []
@@ -83,7 +84,11 @@ export class Link {
   #sent = { batches: 0, bytes: 0 }
   /** The batch that still takes records. */
   #open: Batch | undefined
+  /** The batches with writes that the member has not stored, and with those that are not on all holders. */
+  readonly #unstored = new Fifo<Pick<Batch, 'sequence' | 'writes'>>()
   readonly #uncommitted = new Fifo<Pick<Batch, 'sequence' | 'writes'>>()
+  /** The last of the member's batches whose writes this node has stored. */
+  #stored = 0
   /** The part of the backlog that is whole copies. */
   #copyBytes = 0
   #finalUpTo = 0
@@ -107,7 +112,9 @@ export class Link {
 
   /** Whether the link needs calls of {@link onTick}. */
   get isActive(): boolean {
-    return this.remoteId === 0 || this.backlog > 0 || this.#uncommitted.length > 0 || this.#isAckOwed
+    return (
+      this.remoteId === 0 || this.backlog > 0 || this.#uncommitted.length + this.#unstored.length > 0 || this.#isAckOwed
+    )
   }
 
   send(record: LinkRecord, write?: SentWrite): void {
@@ -125,7 +132,8 @@ export class Link {
       this.#open.copyBytes += records.length - length
       this.#copyBytes += records.length - length
     }
-    if (write !== undefined && writes.push(write) === 1) this.#uncommitted.push({ sequence, writes })
+    if (write !== undefined && writes.push(write) === 1)
+      for (const batches of [this.#unstored, this.#uncommitted]) batches.push({ sequence, writes })
     this.#open.isLazy &&= write?.mode === 'lazy' && this.#owner.wakeLater()
     if (!this.#open.isLazy) this.#owner.wake()
   }
@@ -141,24 +149,26 @@ export class Link {
     return to === this.id && (kind === BATCH_KINDS.plain || kind === BATCH_KINDS.lazy) && sequence === this.received + 1
   }
 
-  /** Handles a message, apart from its records. */
+  /** Handles a message, apart from its records. Once the next batch has been handled, call {@link acknowledge}. */
   onHeader(header: BatchHeader): void {
     const { to, kind, sequence } = header
     if (to !== this.id) return this.notify()
     if (this.isNext(header)) this.received++
-    if (kind === BATCH_KINDS.probe && sequence > this.received) this.notify(BATCH_KINDS.resend)
-    else if (kind === BATCH_KINDS.lazy && this.#owner.wakeLater()) this.#isAckOwed = true
+    else if (kind === BATCH_KINDS.probe && sequence > this.received) this.notify(BATCH_KINDS.resend)
     else if (kind === BATCH_KINDS.probe || sequence > 0) this.notify()
     this.committed = Math.max(this.committed, header.committed)
     while (this.acknowledged < header.received && this.#unacknowledged[0] !== this.#open) {
-      const { records, writes, copyBytes } = this.#unacknowledged.shift() as Batch
+      const { records, copyBytes } = this.#unacknowledged.shift() as Batch
       const { batches, bytes } = this.#sent
       if (batches > 0) this.#sent = { batches: batches - 1, bytes: bytes - records.length }
       this.acknowledged++
       this.backlog -= records.length
       this.#copyBytes -= copyBytes
       this.#stalledTicks = 0
-      for (const write of writes) write.onStored()
+    }
+    while ((this.#unstored.first?.sequence ?? Infinity) <= Math.min(header.stored, this.acknowledged)) {
+      this.#stalledTicks = 0
+      for (const write of this.#unstored.shift()?.writes ?? []) write.onStored()
     }
     // Only a stalled link probes, so a member cannot have the window sent again and again.
     if (kind !== BATCH_KINDS.resend || this.#stalledTicks === 0) return
@@ -166,11 +176,19 @@ export class Link {
     this.#stalledTicks = 0
   }
 
+  /** Tells the member that a batch has arrived, and that its writes are stored, if it has any. */
+  acknowledge({ kind, sequence }: BatchHeader, hasWrites: boolean): void {
+    if (hasWrites) this.#stored = sequence
+    if (kind === BATCH_KINDS.lazy && this.#owner.wakeLater()) this.#isAckOwed = true
+    else this.notify()
+  }
+
   /** Returns for how many ticks the member has acknowledged nothing. */
   onTick(): number {
     const lazyBytes = this.#open?.isLazy === true ? this.#open.records.length : 0
     if (this.#advanceFinal() || this.#isAckOwed || lazyBytes > 0) this.notify()
-    this.#stalledTicks = this.remoteId === 0 || this.backlog > lazyBytes ? this.#stalledTicks + 1 : 0
+    const isWaiting = this.backlog > lazyBytes || (this.#unstored.first?.sequence ?? Infinity) <= this.acknowledged
+    this.#stalledTicks = this.remoteId === 0 || isWaiting ? this.#stalledTicks + 1 : 0
     if (this.#stalledTicks % 3 === 2) this.notify(BATCH_KINDS.probe)
     return this.#stalledTicks
   }
@@ -195,6 +213,7 @@ export class Link {
     this.backlog = 0
     this.#unacknowledged = []
     this.#open = undefined
+    this.#unstored.clear()
     this.#uncommitted.clear()
   }
 
@@ -203,7 +222,8 @@ export class Link {
     this.#advanceFinal()
     this.#isAckOwed = false
     if (kind === this.#due) this.#due = undefined
-    this.#owner.send(this.peer, { from, to, kind, sequence, received, committed: this.#finalUpTo }, records)
+    const header = { from, to, kind, sequence, received, stored: this.#stored, committed: this.#finalUpTo }
+    this.#owner.send(this.peer, header, records)
   }
 
   /** Returns whether the member needs to hear of it, to serve reads. */

@@ -1,11 +1,13 @@
 import { invariant } from '../../../core/invariant.ts'
 import type { Placement } from '../../../core/placement.ts'
+import type { Disk } from './disk.ts'
 import type { Outages } from './history.ts'
 import type { Link, Participant, WriteMode } from './link.ts'
 import {
   type Change,
   type Dot,
   type Entry,
+  isMark,
   isNewer,
   MAX_WRITER,
   type ShardCopy,
@@ -54,13 +56,14 @@ interface Takeover {
 
 /**
  * The owner's side of primary-backup replication (Lin et al., "PacificA", 2008). It sends each write at once to all members
- * with a copy, and applies it to its own copy when all of them have stored it.
+ * with a copy and to its own disk, and applies it to its own copy when all of them have stored it.
  */
 export class Primary {
   /** The shards that have pending writes. */
   readonly busy: Set<Shard> = new Set()
   /** The number of pending writes, and the memory that they will add. */
   readonly pending: { writes: number; bytes: number } = { writes: 0, bytes: 0 }
+  disk: Disk | undefined
   readonly #table: ShardTable
   readonly #owner: PrimaryOwner
   #takeover: Takeover | undefined
@@ -134,7 +137,8 @@ export class Primary {
   write(shard: Shard, change: Change, onCommit?: OnCommit, mode: WriteMode = 'normal'): void {
     const { id, latest: base, backups } = shard
     invariant(change.version >= base.version, 'the version of a shard never decreases')
-    let awaited = backups.length
+    const { disk } = this
+    let awaited = backups.length + 1
     const onStored = (): unknown => --awaited === 0 && this.#commit(shard, write)
     let growth = 0
     for (const [key, entry] of change.entries) growth += sizeOf(key, entry) - sizeOf(key, shard.get(key))
@@ -145,7 +149,9 @@ export class Primary {
     this.pending.bytes += Math.max(0, growth)
     this.busy.add(shard)
     for (const link of backups) link.send({ type: 'change', shard: id, base, change }, write)
-    if (awaited === 0) this.#commit(shard, write)
+    if (!isMark(change)) disk?.onChange(id, mode === 'lazy')
+    if (disk?.isBehind(id) === true) disk.afterStored(onStored, mode === 'lazy')
+    else onStored()
   }
 
   /** Takes a collected shard over, or brings its backups in line with the view. */
@@ -176,6 +182,7 @@ export class Primary {
     const shard = this.#table.open(id)
     if (!this.#lacks(shard, offer) || !theirs.isAt(offer) || theirs.view !== offer.view) return // it answers an earlier takeover
     this.#table.replace(shard, this.merge(shard, theirs))
+    this.disk?.onChange(id)
     const takeover = this.#takeover as Takeover
     takeover.fetchingBytes -= offer.bytes
     this.#fetch(shard, takeover)
@@ -297,6 +304,7 @@ export class Primary {
 
   #abortWrites(shard: Shard, keepsChanges: boolean): void {
     if (keepsChanges) for (const { change } of shard.pending ?? []) this.#table.apply(shard, change)
+    else if (shard.pending !== undefined) this.disk?.onChange(shard.id)
     while (shard.pending !== undefined) this.#finish(shard, 'aborted')
   }
 

@@ -20,6 +20,8 @@ export interface BatchHeader {
   readonly sequence: number
   /** The last batch that the sender has applied. */
   readonly received: number
+  /** The last batch with writes that would survive a crash of the sender, as far as it has a disk. */
+  readonly stored: number
   /** The sender's writes in the batches up to this one are on all of their holders. */
   readonly committed: number
 }
@@ -33,21 +35,14 @@ export interface ReplicationBatch {
   readonly time: number
   /** Whether the sender has reached its limit on memory. */
   readonly isFull: boolean
+  readonly hasDiskFailed: boolean
   /** For how long deletions must leave tombstones. */
   readonly tombstoneMinutes: number
   readonly records: Uint8Array
 }
 
 /** The types of the replication layer's events. */
-export const REPLICATION_EVENTS = [
-  'send-due',
-  'progress',
-  'load-due',
-  'awaiting',
-  'rejected',
-  'failed',
-  'loss',
-] as const
+export const REPLICATION_EVENTS = ['send-due', 'progress', 'awaiting', 'rejected', 'failed', 'loss'] as const
 
 /** The events of the replication layer. */
 export type ReplicationEvent = { readonly ring: string } & ReplicationChange
@@ -56,11 +51,10 @@ type ReplicationChange =
   /**
    * - `send-due`: there is work to do. Call `flush()` when the current callback has ended.
    * - `progress`: a shard may have become available, or the view has settled.
-   * - `load-due`: the view change waits for the saved copies. Pass them to `restore()`, and then call `onLoaded()`.
    * - `awaiting`: asks whether the members that replication awaits have exited.
    * - `rejected`: a batch was dropped, because it is malformed.
    */
-  | { readonly type: 'send-due' | 'progress' | 'load-due' | 'awaiting' | 'rejected' }
+  | { readonly type: 'send-due' | 'progress' | 'awaiting' | 'rejected' }
   /** A member that has copies is gone without leaving. */
   | { readonly type: 'failed'; readonly name: string; readonly instance: number }
   /** Some keys were only on these members, which are gone. */
@@ -77,9 +71,18 @@ export const REPLICATION_PROTOCOL: Protocol<ReplicationBatch, ReplicationEvent> 
   codecs: {
     [REPLICATION_TAGS.batch]: record({
       ring: repeatedText(),
-      header: record({ from: UINT, to: UINT, kind: UINT, sequence: UINT, received: UINT, committed: UINT }),
+      header: record({
+        from: UINT,
+        to: UINT,
+        kind: UINT,
+        sequence: UINT,
+        received: UINT,
+        stored: UINT,
+        committed: UINT,
+      }),
       time: UINT,
       isFull: FLAG,
+      hasDiskFailed: FLAG,
       tombstoneMinutes: UINT,
       records: BYTES,
     }),

@@ -29,6 +29,8 @@ export type Phase = (typeof PHASES)[number]
 export interface Proposal extends Ballot {
   readonly replica: Replica
   readonly history: History
+  /** The ids of the stored copies that it has open, and of the members that have written those. */
+  readonly storedIds: readonly number[]
 }
 
 /** Describes a member's copy of a shard. */
@@ -53,6 +55,7 @@ export type LinkRecord =
 const TYPES = ['proposal', 'done', 'offer', 'slot', 'fetch', 'drop', 'fetched', 'copy', 'change'] as const
 /** No record starts later in a batch, which bounds their number. */
 const MAX_OFFSET = TUNING.batchBytes
+const MAX_STORED_IDS = 65_536
 
 /** Writes a record, with TTLs that count from `now`. */
 export function writeRecord(into: ByteWriter, record: LinkRecord, now: number): void {
@@ -65,6 +68,7 @@ export function writeRecord(into: ByteWriter, record: LinkRecord, now: number): 
     for (const number of [record.number, record.digest]) into.integer(number)
     writeReplica(into, record.replica)
     record.history.write(into)
+    for (const number of [record.storedIds.length, ...record.storedIds]) into.integer(number)
   } else if (record.type === 'done') into.integer(PHASES.indexOf(record.phase))
   else if (record.type === 'offer') {
     writeStamp(into, record.offer)
@@ -91,7 +95,12 @@ function readRecord(from: ByteReader, clock: Clock): LinkRecord {
   if (type === 'proposal') {
     const number = from.integer('a view number', 1)
     const digest = from.integer('a digest')
-    return { type, number, digest, replica: readReplica(from), history: History.read(from, number - 1) }
+    const replica = readReplica(from)
+    const history = History.read(from, number - 1)
+    const storedIds = Array.from({ length: from.integer('the number of ids', 0, MAX_STORED_IDS) }, () =>
+      from.integer('an id'),
+    )
+    return { type, number, digest, replica, history, storedIds }
   }
   if (type === 'slot') {
     const slot = from.integer('a slot')

@@ -1,5 +1,4 @@
 import type { Ballot } from '../../../core/ports.ts'
-import type { Clears } from './clears.ts'
 import type { Link, WriteMode } from './link.ts'
 import type { Availability } from './primary.ts'
 import type { Change, Entry, Stamp } from './shard-copy.ts'
@@ -10,7 +9,7 @@ import type { View, ViewMember } from './view.ts'
 export interface LocalShard extends Pick<Shard, 'id' | 'bytes' | 'get' | 'hasPending' | 'afterPending' | 'usedAt'> {
   readonly copy: Readonly<Pick<Shard['copy'], 'entries' | 'size' | 'tombstones' | 'nextExpiry'>>
   /** On the owner: the other members that have a copy. */
-  readonly backups: readonly Readonly<Pick<Link, 'name' | 'isFull' | 'backlog' | 'isClosed'>>[]
+  readonly backups: readonly Readonly<Pick<Link, 'name' | 'isFull' | 'hasDiskFailed' | 'backlog' | 'isClosed'>>[]
 }
 
 /**
@@ -31,13 +30,14 @@ export interface ReplicatedShards {
   readonly view: View | undefined
   /** The current view change, once this node has taken over all of its shards that have a reachable copy. */
   readonly restoredIn: Ballot | undefined
-  /** The members without which some keys are unavailable. */
+  /** The missing members that have the only copies of some keys. With `requireQuorum`, those keys are unavailable. */
   readonly awaited: readonly ViewMember[]
   /** Whether a member has failed lately, and so may be serving on the other side of a partition. */
   readonly mayBeSplit: boolean
   /** The ring's clock, in microseconds. */
   readonly time: number
-  readonly clears: Clears
+  /** Whether this node's disk is full or broken. */
+  readonly hasDiskFailed: boolean
   availabilityOf(id: number): Availability
   /**
    * Returns a key's entry, or undefined if the key has none. Returns false if this node cannot answer at once.

@@ -3,8 +3,8 @@ import type { Env, PeerId, TimerId } from '../../../core/env.ts'
 import { invariant } from '../../../core/invariant.ts'
 import { candidate, type Placement } from '../../../core/placement.ts'
 import type { Ballot, ShardOwnership, ViewRecord, ViewRegister } from '../../../core/ports.ts'
+import { type Directory, Disk, type StoredCopy } from './disk.ts'
 import { awaitedIn, History, type Outages } from './history.ts'
-import type { Clears } from './clears.ts'
 import { Link, type LinkOwner, type Participant, type WriteMode } from './link.ts'
 import { type Availability, Primary, type PrimaryOwner } from './primary.ts'
 import {
@@ -16,7 +16,7 @@ import {
 } from './protocol.ts'
 import { type LinkRecord, PHASES, type Phase, readRecords } from './records.ts'
 import type { ReplicatedShards } from './replicated-shards.ts'
-import { type Change, type Entry, MAX_TIME_US, type ShardCopy, type Stamp } from './shard-copy.ts'
+import { type Change, Entry, isMark, MAX_TIME_US, type ShardCopy, type Stamp } from './shard-copy.ts'
 import { type OnCommit, type Shard, ShardTable } from './shard-table.ts'
 import { type Replica, View, type ViewMember } from './view.ts'
 import { advance, until, type Work } from './work.ts'
@@ -30,24 +30,25 @@ const TICK_MS = 80
 const SWEEP_MS = 1000
 /** A member that has kept this node waiting for this many ticks may be unreachable. */
 const STALLED_TICKS = 25
+/** The ticks between two searches of the data directory: while a view change waits for a disk, and afterward. */
+const SEARCH_TICKS = { waiting: 2, later: 60 } as const
 /** How far the other members can raise the view number per tick. Without a limit, one message could exhaust it. */
 const MAX_NUMBER_STEP = 0x4000_0000
 /** A clock that is further ahead of this node's wall clock is not adopted. It is a year, in microseconds. */
 const MAX_SKEW_US = 365 * 86_400e6
 
 /** The services that {@link Replication} needs from its plugin. */
-export interface ReplicationOwner extends Omit<Replica, 'id'>, Pick<PrimaryOwner, 'resolve'> {
+export interface ReplicationOwner extends Omit<Replica, 'id' | 'hasDisk'>, Pick<PrimaryOwner, 'resolve'> {
   readonly instance: number
   maxBytes(): number
-  /** The wall-clock time at which the ring was opened, in milliseconds. */
-  readonly openedAt: number
+  wallClock(): number
   /** Set with `requireQuorum`. */
   readonly register: ViewRegister | undefined
   /** Returns a monotonic time in milliseconds that keeps advancing while the process is paused. */
   elapsed(): number
   hasQuorum(): boolean
-  /** Whether this node must load saved copies before it first owns keys. */
-  readonly hasSavedCopies: boolean
+  /** How long a view change waits for the missing members that have disks, in milliseconds. */
+  readonly graceMs: number
 }
 
 /** One attempt to move the ring to a new view. Any change of the members abandons it, and starts the next. */
@@ -56,6 +57,8 @@ export class ViewChange implements Ballot {
   readonly digest: number
   phase: Phase = 'proposing'
   participants: readonly Participant[] = []
+  /** The ids of the members, of the stored copies that they have open, and of the members that have written those. */
+  present: ReadonlySet<number> = new Set()
   outages: Outages | undefined
   /** Whether no member of the last recorded view is present, so that all shards are unavailable. */
   isBlocked = false
@@ -90,7 +93,6 @@ export class Replication implements ReplicatedShards {
   readonly #ownership: ShardOwnership
   readonly #owner: ReplicationOwner
   readonly #nextId: () => number
-  readonly #self: Replica
   readonly #links = new Map<PeerId, Link>()
   readonly #linkOwner: LinkOwner
   readonly #history = new History()
@@ -98,6 +100,10 @@ export class Replication implements ReplicatedShards {
   readonly #maxClockOffsetUs: number
   /** The ring's clock minus this member's. The members adopt the fastest clock, which orders the sides of a partition. */
   #clockOffsetUs: number
+  #self: Replica
+  #disk: Disk | undefined
+  /** Since when view changes have waited for missing disks. */
+  #waitingSince: number | undefined
   #change: ViewChange
   #work: Work | undefined
   #sweep: Work | undefined
@@ -111,9 +117,8 @@ export class Replication implements ReplicatedShards {
   /** Whether the others count on this node as a holder. */
   #isHolder = false
   #isFull = false
+  #hadDiskFailed = false
   #isFlushDue = false
-  #savedCopies: 'due' | 'loading' | 'loaded'
-  #isFrozen = false
   #isClosed = false
 
   /** @param nextId - Returns a number that is higher than any that it has returned on this node. */
@@ -126,14 +131,13 @@ export class Replication implements ReplicatedShards {
     const random = (): number => env.random()
     const elapsed = (): number => owner.elapsed()
     // Versions exceed 2 even on a virtual clock that starts at 0, because a map's conditions use the lower numbers.
-    const openedAtUs = Math.min(Math.max(4, 1000 * owner.openedAt), MAX_TIME_US)
+    const openedAtUs = Math.min(Math.max(4, 1000 * owner.wallClock()), MAX_TIME_US)
     this.#env = env
     this.#ownership = ownership
     this.#nextId = nextId
     this.timerKey = nextId()
-    this.#savedCopies = owner.hasSavedCopies ? 'due' : 'loaded'
     this.#owner = owner
-    this.#self = { id: randomUint48(random), host: owner.host, backups: owner.backups }
+    this.#self = { id: randomUint48(random), host: owner.host, backups: owner.backups, hasDisk: false }
     this.#resets = ownership.resets
     this.#clockOffsetUs = openedAtUs - 1000 * elapsed()
     this.#maxClockOffsetUs = this.#clockOffsetUs + MAX_SKEW_US
@@ -190,12 +194,24 @@ export class Replication implements ReplicatedShards {
 
   /** Whether every shard has all of its copies, or this node neither has nor should have any. */
   get isSettled(): boolean {
-    if (this.#savedCopies === 'loading') return false
     return this.#change.phase === 'settled' || (!this.#isHolder && this.#ownership.self.weight === 0)
   }
 
   get mayBeSplit(): boolean {
-    return this.#owner.elapsed() < this.#tombstonesUntil
+    return this.#owner.elapsed() < this.#tombstonesUntil || (this.awaited.length > 0 && !this.#owner.register)
+  }
+
+  get hasDiskFailed(): boolean {
+    return this.#disk?.hasFailed === true
+  }
+
+  get isWaitingForDisks(): boolean {
+    return this.#waitingSince !== undefined
+  }
+
+  /** Whether a member may still return from its disk with a write that was never acknowledged, and undo a removal. */
+  get #isMerging(): boolean {
+    return this.#change.phase !== 'settled' && this.primary.view?.hasDisks === true
   }
 
   get time(): number {
@@ -232,7 +248,9 @@ export class Replication implements ReplicatedShards {
   }
 
   write(shard: Shard, change: Change, onCommit?: OnCommit, mode?: WriteMode): void {
-    this.primary.write(shard, change, onCommit, mode)
+    const tombstone = this.#isMerging ? new Entry(change, undefined, this.#owner.elapsed()) : undefined
+    const entries = tombstone && change.entries.map(([key, entry]) => [key, entry ?? tombstone] as const)
+    this.primary.write(shard, entries ? { ...change, entries } : change, onCommit, mode)
   }
 
   remove(shard: Shard, keys: readonly string[]): void {
@@ -289,61 +307,47 @@ export class Replication implements ReplicatedShards {
     this.#restart(digest)
   }
 
-  /** Whether all members have agreed that none of them owns keys. Each then has all that the others have sent it. */
-  get isOwnerless(): boolean {
-    return this.#ownership.placement.candidates.length === 0 && this.#change.outages !== undefined
+  /** Makes a copy this member's disk. Call it before the member has any weight. */
+  attach(copy: StoredCopy, directory: Directory): void {
+    const clocks = { wallClock: () => this.#owner.wallClock(), time: () => this.time }
+    const owner = { ...this.#linkOwner, ...clocks, id: this.#self.id }
+    this.#disk = this.primary.disk = new Disk(copy, directory, this.local, owner)
+    this.#self = { ...this.#self, hasDisk: true }
+    this.#learn(copy)
   }
 
-  /**
-   * Joins no further view, and returns the shards of which this node was the last owner that is left. No other
-   * member returns the same ones. A new owner waits until this node has closed.
-   * @param withBackups - Whether to return all copies, because their owners may be gone without this node knowing.
-   */
-  freeze(withBackups: boolean): (readonly [id: number, copy: ShardCopy])[] {
-    this.#isFrozen = true
+  /** Takes over the copy of a process that has ended. This member then counts like one that returns from a partition. */
+  adopt(copy: StoredCopy): void {
+    this.#disk?.adopt(copy)
+    if (this.#isHolder) for (const link of [...this.#links.values()]) this.#replaceLink(link)
     this.primary.resign()
-    this.#restart()
-    const isOwn = (owner: number): boolean => withBackups || owner === 0 || this.#ownership.hasFailed(owner)
-    return [...this.local].flatMap(({ id, copy, servedBy }) =>
-      copy.version > 0 && isOwn(servedBy) ? [[id, copy]] : [],
-    )
+    this.#learn(copy)
   }
 
-  get clears(): Clears {
-    this.#history.clears.limitTo(this.time)
-    return this.#history.clears
+  /** Call it when the disk could not store a batch. It counts as failed until it has stored that batch. */
+  onDiskFailure(): void {
+    ;(this.#disk as Disk).hasFailed = true
+    this.#wake()
   }
 
-  /**
-   * Call it when more copies have been saved. It starts a view change in which this node loads them, and all members compare
-   * their copies with this node's, as if it had been away.
-   */
-  reload(): void {
-    if (this.#savedCopies !== 'loaded' || this.#ownership.self.weight === 0) return
-    this.#savedCopies = 'due'
-    for (const link of [...this.#links.values()]) this.#replaceLink(link)
-    this.primary.resign()
-    this.#restart()
+  /** The next view must have a higher number than all that the copy knows. */
+  #learn({ history, clockOffsetUs }: StoredCopy): void {
+    this.#adoptTime(1000 * this.#owner.wallClock() + clockOffsetUs)
+    this.#history.merge(history)
+    this.#maxNumber = Math.max(this.#maxNumber, history.latest + MAX_NUMBER_STEP)
+    this.#restart(this.#change.digest, history.latest + 1)
   }
 
-  /** Adds a copy from before this process, which then counts like that of a member which returns from a partition. */
-  restore(id: number, copy: ShardCopy): void {
+  /** Merges a stored copy into the table. Returns whether that has changed anything. */
+  #restore(id: number, copy: ShardCopy): boolean {
+    if (this.local.get(id)?.copy.covers(copy) ?? copy.version === 0) return false
     const shard = this.local.open(id)
-    const ours = shard.copy
     copy.view = 0
-    copy.results = undefined
-    shard.servedBy = 0
     this.#isHolder = true
-    if (copy.version - 1000 * this.#owner.elapsed() <= this.#maxClockOffsetUs)
-      this.#clockOffsetUs += Math.max(0, copy.version - this.time)
-    if (!ours.covers(copy)) this.local.replace(shard, this.primary.merge(shard, copy))
-    shard.writer = undefined
-  }
-
-  onLoaded(): void {
-    this.#savedCopies = 'loaded'
-    this.flush()
-    this.#emit('progress')
+    this.#adoptTime(copy.version)
+    this.local.replace(shard, this.primary.merge(shard, copy))
+    this.primary.demote(shard)
+    return true
   }
 
   /** Records that an awaited member will not return. The next view change tells the others. */
@@ -353,29 +357,36 @@ export class Replication implements ReplicatedShards {
     this.#restart()
   }
 
-  onBatch(peer: PeerId, { header, records: bytes, time, isFull, tombstoneMinutes }: ReplicationBatch): void {
+  onBatch(peer: PeerId, batch: ReplicationBatch): void {
+    const { header, records: bytes, time, isFull, hasDiskFailed, tombstoneMinutes } = batch
     let link = this.#links.get(peer)
     if (link === undefined || header.from < link.remoteId) return
     if (link.remoteId === 0 && header.to !== 0 && header.to !== link.id) return link.notify()
     // The member has declared this node failed, so a third may have served its shards.
     if (link.remoteId !== 0 && header.from > link.remoteId) link = this.#replaceLink(link, link.id)
     const now = this.#owner.elapsed()
+    const isNext = link.isNext(header)
     let records: LinkRecord[]
     try {
       const clock = { now, maxVersion: MAX_TIME_US + this.time, maxView: this.#change.number }
-      records = link.isNext(header) ? readRecords(bytes, clock) : []
+      records = isNext ? readRecords(bytes, clock) : []
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error
       return this.#emit('rejected')
     }
-    if (time - 1000 * now <= this.#maxClockOffsetUs) this.#clockOffsetUs += Math.max(0, time - this.time)
+    this.#adoptTime(time)
     this.keepTombstones(Math.min(tombstoneMinutes * MINUTE_MS, TOMBSTONE_MS))
     link.remoteId = header.from
     link.isFull = isFull
+    link.hasDiskFailed = hasDiskFailed
     link.onHeader(header)
     if (header.kind !== BATCH_KINDS.lazy || link.backlog > 0 || this.#change.phase !== 'settled') this.#wake()
     // A new link acknowledges nothing, and makes both members compare their copies again.
-    for (const record of records) if (!this.#onRecord(link, record)) return void this.#replaceLink(link)
+    const isLazy = header.kind === BATCH_KINDS.lazy
+    for (const record of records) if (!this.#onRecord(link, record, isLazy)) return void this.#replaceLink(link)
+    const hasWrites = records.some(({ type }) => type === 'change')
+    if (hasWrites && this.#disk !== undefined) this.#disk.afterStored(() => link.acknowledge(header, true), isLazy)
+    else if (isNext) link.acknowledge(header, hasWrites)
   }
 
   onTimer(kind: number): void {
@@ -393,11 +404,14 @@ export class Replication implements ReplicatedShards {
     for (const link of this.#links.values()) this.#sendWanted(link) // first, because a request may wait for those
     if (work !== undefined && !this.#timers.has(TIMERS.step))
       if (advance(work, () => work === this.#work) || work !== this.#work) this.#setTimer(TIMERS.step, 0)
+    this.#disk?.flush()
     const wasFull = this.#isFull
+    const hadDiskFailed = this.#hadDiskFailed
+    this.#hadDiskFailed = this.hasDiskFailed
     let isActive = this.#change.phase !== 'settled' || this.awaited.length > 0
     this.#isFull = this.local.bytes >= this.#owner.maxBytes()
     for (const link of this.#links.values()) {
-      if (wasFull !== this.#isFull) link.notify()
+      if (wasFull !== this.#isFull || hadDiskFailed !== this.#hadDiskFailed) link.notify()
       link.flush()
       isActive ||= link.isActive
     }
@@ -414,6 +428,7 @@ export class Replication implements ReplicatedShards {
     this.#isClosed = true
     this.#links.clear()
     this.primary.resign()
+    this.#disk?.close()
     for (const timer of this.#timers.values()) this.#env.clearTimer(timer)
   }
 
@@ -447,8 +462,9 @@ export class Replication implements ReplicatedShards {
 
   *#changeView(change: ViewChange): Work {
     const history = this.#history
+    const disk = this.#disk
     const view = yield* this.#propose(change)
-    const outages = (change.outages = history.outagesIn(view, this.#owner.register !== undefined))
+    let outages = (change.outages = history.outagesIn(change.present, this.#owner.register !== undefined))
     const isOwner = this.#ownership.self.weight > 0
     const register = isOwner ? this.#owner.register : undefined
     if (view.placement.candidates.length === 0) {
@@ -457,15 +473,15 @@ export class Replication implements ReplicatedShards {
     }
     yield* change.finishPhase()
 
-    if (isOwner && this.#savedCopies === 'due') {
-      this.#savedCopies = 'loading'
-      this.#emit('load-due')
-    }
-    yield* until(() => this.#savedCopies !== 'loading')
+    if (this.#owner.register === undefined) outages = change.outages = yield* this.#awaitDisks(change, view, outages)
+    if (disk !== undefined) yield* disk.load(history, (id, copy) => this.#restore(id, copy))
+    if (view.hasDisks) history.add(view)
+    if (disk !== undefined) yield* disk.record(history)
     if (register !== undefined && !(yield* this.#readRegister(change, register))) return
     yield* change.finishPhase()
 
     history.add(view)
+    disk?.enter(view)
     this.local.view = view.number
     this.#isHolder ||= isOwner
     yield* this.#offerCopies(change, view, outages)
@@ -478,12 +494,16 @@ export class Replication implements ReplicatedShards {
     yield* this.primary.restoreAll(history.cost)
     change.isRestored = true
     this.#emit('progress')
+    // A member that is alone serves reads even if its disk is full. It then must not consider anything collected.
+    const maySettle = disk === undefined || (yield* disk.record(history, this.isAlone))
     yield* change.finishPhase()
 
-    history.settle(view, awaited)
+    if (maySettle) history.settle(view, awaited)
+    const isRecorded = disk !== undefined && maySettle && (yield* disk.record(history))
     yield* this.primary.dropSpareCopies()
     yield* change.finishPhase()
 
+    if (isRecorded) disk.release(history)
     this.#isHolder = isOwner
     this.#emit('progress')
   }
@@ -493,9 +513,12 @@ export class Replication implements ReplicatedShards {
     const ownership = this.#ownership
     const { number, digest } = change
     const links = [...this.#links.values()]
-    yield* until(() => ownership.isConfirmed && !this.#isFrozen)
+    // Other members may hear of this one only once its disk has its id. Otherwise they could wait for that id forever.
+    if (this.#disk !== undefined && this.#disk.view === undefined) yield* this.#disk.record(this.#history)
+    yield* until(() => ownership.isConfirmed)
+    const storedIds = this.#disk?.ids ?? []
     for (const link of links)
-      link.send({ type: 'proposal', number, digest, replica: this.#self, history: this.#history })
+      link.send({ type: 'proposal', number, digest, replica: this.#self, history: this.#history, storedIds })
     const sent = links.map(({ sequence }) => sequence)
     const agrees = ({ participant, acknowledged }: Link, i: number): boolean =>
       participant?.number === number && participant.digest === digest && acknowledged >= (sent[i] as number)
@@ -505,11 +528,42 @@ export class Replication implements ReplicatedShards {
       const { replica } = (this.#links.get(peer) as Link).participant as Participant
       return { ...member, ...replica, instance }
     })
+    const theirIds = change.participants.flatMap((participant) => [participant.replica.id, ...participant.storedIds])
+    change.present = new Set([this.#self.id, ...storedIds, ...theirIds])
     for (const { history } of change.participants) {
       this.#history.merge(history)
       yield history.cost
     }
     return new View(change, [{ ...ownership.self, ...this.#self, instance: this.#owner.instance }, ...others])
+  }
+
+  /**
+   * Looks for the copies of missing members in the data directory, and waits for those on other hosts. That is needed if they
+   * have all copies of a shard. After a stop of all members it is always needed, because any of them may have stopped last
+   * (Skeen, "Determining the Last Process to Fail", 1985). Returns the outages with which the view goes on.
+   */
+  *#awaitDisks({ present }: ViewChange, view: View, outages: Outages): Work<Outages> {
+    const history = this.#history
+    const isColdStart = !history.isUnbrokenIn(view)
+    const away = yield* outages.findAwaited()
+    const isExpected = isColdStart ? history.lacksOwner(present) : away.some((one) => !history.hasCollected(one.view))
+    while (isColdStart || away.length > 0) {
+      const since = (this.#waitingSince ??= this.#owner.elapsed())
+      let isBusy = this.#disk === undefined ? false : undefined
+      this.#disk?.directory.search(present, (result) => ((isBusy = result), this.#wake()))
+      yield* until(() => isBusy !== undefined)
+      const hasTime = isExpected && this.#owner.elapsed() < since + this.#owner.graceMs
+      if (!hasTime && !(isColdStart && isBusy)) break
+      const retryAt = this.#ticks + SEARCH_TICKS.waiting
+      yield* until(() => this.#ticks >= retryAt)
+    }
+    this.#waitingSince = undefined
+    // New members do not know whether a server that is still stopped has a copy.
+    if (isExpected || (view.hasDisks && history.latest === 0)) this.keepTombstones(TOMBSTONE_MS)
+    // A member that has returned under its name without its copy has lost that.
+    for (const { id, name } of away.flatMap(awaitedIn))
+      if (view.members.some((member) => member.name === name && member.hasDisk)) history.exited.add(id)
+    return away.length === 0 ? outages : history.outagesIn(present, false)
   }
 
   /**
@@ -525,7 +579,7 @@ export class Replication implements ReplicatedShards {
       if (!change.isBlocked) return true
       const unknown = members.map(({ name, instance, hasExited }) => {
         if (hasExited || this.#hasClosed(instance)) this.#history.exited.add(instance)
-        return { ...candidate(name), id: instance, instance, host: '', backups: 0 }
+        return { ...candidate(name), id: instance, instance, host: '', backups: 0, hasDisk: false }
       })
       this.#setAwaited(unknown.filter(({ id }) => !this.#history.exited.has(id)))
       if (this.awaited.length === 0) {
@@ -608,11 +662,12 @@ export class Replication implements ReplicatedShards {
 
   /** Returns whether the process of a member that is missing from the view change is running, and so has lost its copies. */
   #hasClosed(instance: number): boolean {
+    if (this.#owner.register === undefined) return false // it has left them on its disk
     return instance === this.#owner.instance || this.#ownership.hasAnswered(instance)
   }
 
   /** Returns false if a record contradicts this node's state. */
-  #onRecord(link: Link, record: LinkRecord): boolean {
+  #onRecord(link: Link, record: LinkRecord, isLazy: boolean): boolean {
     const { participant } = link
     if (record.type === 'proposal') {
       link.participant = { ...record, link, offers: new Map(), done: 'proposing' }
@@ -623,7 +678,7 @@ export class Replication implements ReplicatedShards {
     else if (record.type === 'slot') this.local.learnSlot(record)
     else if (record.type === 'fetch') link.wanted.add(record.shard)
     else if (record.type === 'fetched') this.primary.onFetched(link, record.shard, record.copy)
-    else return this.#store(link, record)
+    else return this.#store(link, record, isLazy)
     return true
   }
 
@@ -631,14 +686,14 @@ export class Replication implements ReplicatedShards {
    * Applies an owner's record to this node's backup. The backup need not compare versions, because the owner has already
    * collected this copy, or has sent the copy itself.
    */
-  #store(link: Link, record: Extract<LinkRecord, { readonly shard: number }>): boolean {
+  #store(link: Link, record: Extract<LinkRecord, { readonly shard: number }>, isLazy: boolean): boolean {
     const { local, primary } = this
     if (primary.availabilityOf(record.shard) !== 'foreign') return false
     const shard = local.open(record.shard)
     if (shard.state !== 'backup') primary.demote(shard)
     if (record.type === 'change' && !shard.copy.isAt(record.base)) return false
     shard.changedIn = link.received
-    shard.servedBy = link.instance
+    if (record.type !== 'change' || !isMark(record.change)) this.#disk?.onChange(shard.id, isLazy)
     if (record.type === 'change') local.apply(shard, record.change)
     else if (record.type === 'copy') local.replace(shard, record.copy)
     else local.drop(shard)
@@ -671,8 +726,9 @@ export class Replication implements ReplicatedShards {
   #send(to: PeerId, header: BatchHeader, records: Uint8Array): void {
     const { ring } = this.#ownership
     const tombstoneMinutes = Math.max(0, Math.floor((this.#tombstonesUntil - this.#owner.elapsed()) / MINUTE_MS))
+    const { time, hasDiskFailed } = this
     const isFull = this.#isFull
-    const batch = { tag: REPLICATION_TAGS.batch, ring, header, time: this.time, isFull, tombstoneMinutes, records }
+    const batch = { tag: REPLICATION_TAGS.batch, ring, header, time, isFull, hasDiskFailed, tombstoneMinutes, records }
     this.#env.send(to, batch, 'connection')
   }
 
@@ -681,7 +737,11 @@ export class Replication implements ReplicatedShards {
     this.#followProposals()
     for (const link of this.#links.values())
       if (link.onTick() >= STALLED_TICKS) this.#ownership.checkConnection(link.peer)
+    this.#disk?.onTick()
     if (++this.#ticks % 10 !== 0) return
+    // A paused process may have ended since.
+    if (this.awaited.length > 0 && this.#change.phase === 'settled' && this.#ticks % SEARCH_TICKS.later === 0)
+      this.#disk?.directory.search(this.#change.present, () => {})
     for (const { peer, isOverdue } of this.#ownership.awaited) if (isOverdue) this.#ownership.checkConnection(peer)
     const isLinked = (instance: number): boolean => [...this.#links.values()].some((link) => link.instance === instance)
     for (const { id, instance } of this.awaited) if (this.#hasClosed(instance) && !isLinked(instance)) this.onExited(id)
@@ -704,11 +764,19 @@ export class Replication implements ReplicatedShards {
     for (const shard of local) {
       const { id, copy, pending } = shard
       const isDue = copy.nextExpiry <= now && pending === undefined && this.#ownership.serves(id)
-      const keys = isDue && primary.availabilityOf(id) === 'serving' ? copy.expired(now) : []
+      let keys = isDue && !this.#isMerging && primary.availabilityOf(id) === 'serving' ? copy.expired(now) : []
+      // A tombstone lasts for as long as a disk may return with its key.
+      if (keys.length > 0 && !this.#owner.register && this.#change.outages?.isAway(id))
+        keys = keys.filter((key) => copy.get(key)?.isTombstone === false)
       local.mayExpire ||= copy.nextExpiry < Number.POSITIVE_INFINITY
       if (keys.length > 0) this.remove(shard, keys)
       yield 1 + 8 * keys.length
     }
+  }
+
+  #adoptTime(time: number): void {
+    if (time - 1000 * this.#owner.elapsed() <= this.#maxClockOffsetUs)
+      this.#clockOffsetUs += Math.max(0, time - this.time)
   }
 
   #wake(): void {
@@ -721,7 +789,7 @@ export class Replication implements ReplicatedShards {
     if (!this.#timers.has(kind)) this.#timers.set(kind, this.#env.setTimer(delayMs, kind, this.timerKey))
   }
 
-  #emit(type: 'send-due' | 'progress' | 'load-due' | 'awaiting' | 'rejected'): void {
+  #emit(type: 'send-due' | 'progress' | 'awaiting' | 'rejected'): void {
     this.#env.emit({ type, ring: this.#ownership.ring })
   }
 }

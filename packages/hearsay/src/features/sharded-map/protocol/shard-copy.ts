@@ -116,6 +116,11 @@ export interface Change extends Stamp {
   readonly result: Result | undefined
 }
 
+/** Returns whether a change only marks a copy with a view. No disk needs that. */
+export function isMark({ entries, result }: Change): boolean {
+  return entries.length === 0 && result === undefined
+}
+
 /** Chooses or builds the entry of a key that two copies have changed independently. */
 export type Resolve = (ours: Entry, theirs: Entry) => Entry
 
@@ -197,12 +202,6 @@ export class ShardCopy implements Stamp {
     copy.view = Math.max(this.view, other.view)
     copy.results = [...(this.results ?? []), ...(other.results ?? [])]
     return copy
-  }
-
-  /** Removes the values that were written before a time, under the keys with a prefix. */
-  clear(prefix: string, before: number): void {
-    for (const [key, { version, isTombstone }] of this.entries)
-      if (version <= before && !isTombstone && key.startsWith(prefix)) this.#set(key, undefined)
   }
 
   /** Returns the keys that have expired, and updates {@link nextExpiry}. */

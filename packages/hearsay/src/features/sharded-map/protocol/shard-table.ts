@@ -50,8 +50,6 @@ export class Shard {
   copy: ShardCopy = new ShardCopy()
   /** The number of the view in which the copy has come to this member. */
   receivedIn: number
-  /** The instance of the member that has last served the shard, as far as this member knows. 0 for this member. */
-  servedBy = 0
   /** On a backup: the owner's batch that has last changed the copy. */
   changedIn = 0
   /** On the owner: the number of the view that {@link backups} is based on. */
@@ -120,7 +118,6 @@ export class Shard {
     invariant(state === this.state || SHARD_TRANSITIONS[this.state].includes(state), 'a shard follows its transitions')
     this.state = state
     if (state === 'fetching') this.isCommitted = false
-    if (state === 'serving') this.servedBy = 0
   }
 
   afterPending(callback: OnCommit): void {

@@ -13,12 +13,14 @@ import {
 
 /** A member's description of itself. */
 export interface Replica {
-  /** A random number. A process that opens the ring again has lost its copies, and so gets a new one. */
+  /** A random number. A process gets a new one each time that it opens the map. */
   readonly id: number
   /** Its IP address. */
   readonly host: string
   /** Its option `backups`. */
   readonly backups: number
+  /** Whether its copies outlast its process. */
+  readonly hasDisk: boolean
 }
 
 /** A member of a view. */
@@ -33,6 +35,7 @@ export class View implements Ballot {
   readonly digest: number
   readonly members: readonly ViewMember[]
   readonly placement: Placement<ViewMember>
+  readonly hasDisks: boolean
   /** A request asks for the holders of its shard several times. */
   #last: { readonly shard: number; readonly holders: readonly ViewMember[] } | undefined
 
@@ -41,6 +44,7 @@ export class View implements Ballot {
     this.digest = digest
     this.members = members
     this.placement = new Placement(members)
+    this.hasDisks = members.some(({ hasDisk }) => hasDisk)
   }
 
   has(id: number): boolean {
@@ -118,10 +122,11 @@ export class View implements Ballot {
 }
 
 /** The inverse of {@link readReplica}. */
-export function writeReplica(into: ByteWriter, { id, host, backups }: Replica): void {
+export function writeReplica(into: ByteWriter, { id, host, backups, hasDisk }: Replica): void {
   into.integer(id)
   into.text(host)
   into.integer(backups)
+  into.integer(Number(hasDisk))
 }
 
 /** @throws {DecodeError} */
@@ -129,5 +134,6 @@ export function readReplica(from: ByteReader): Replica {
   const id = from.integer('an id')
   const host = from.text('a host')
   if (host.length > 255) from.fail('a host is too long')
-  return { id, host, backups: from.integer('the number of backups', 0, MAX_BACKUPS) }
+  const backups = from.integer('the number of backups', 0, MAX_BACKUPS)
+  return { id, host, backups, hasDisk: from.integer('a flag', 0, 1) === 1 }
 }

@@ -1,4 +1,4 @@
-type Limit = 'batchBytes' | 'windowBytes' | 'stepCost' | 'restoring' | 'tenure'
+type Limit = 'batchBytes' | 'windowBytes' | 'diskBatchBytes' | 'stepCost' | 'restoring' | 'tenure'
 
 /** The sizes that only affect speed. The check `sharded-map` varies them, so that a few keys reach every path. */
 export const TUNING: Record<Limit, number> = {
@@ -6,6 +6,8 @@ export const TUNING: Record<Limit, number> = {
   batchBytes: 256 * 1024,
   /** A link sends no more batches while this much is unacknowledged. */
   windowBytes: 1024 * 1024,
+  /** A batch for the disk takes no more shards once it has this size. */
+  diskBatchBytes: 2 * 1024 * 1024,
   /** The work of one turn of the event loop. One unit ranks one member for one shard. */
   stepCost: 4096,
   /** How many shards are fetched or restored at once. */

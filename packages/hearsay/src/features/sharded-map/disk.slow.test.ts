@@ -1,0 +1,335 @@
+import { describe, expect, it } from 'vitest'
+import { KEYS, type Member, start } from '../../../../../test/features/sharded-map/cluster.ts'
+import { bySize } from '../../../../../test/support/size.ts'
+import { SessionStore } from '../../adapters/express-session/index.ts'
+import { KeyvStore } from '../../adapters/keyv/index.ts'
+import { type ShardedMapOptions, shardedMap } from '../../plugins.ts'
+import { MemoryDisk, type VirtualNodeOptions, virtualNetwork } from '../../testing/index.ts'
+
+const HOUR_MS = 3_600_000
+
+/** Servers with data directories, which have the map `m` open. Unless they share a disk, they list each other as seeds. */
+class Servers {
+  readonly net
+  losses = 0
+  readonly #options: VirtualNodeOptions
+  readonly #members = new Map<number, Member>()
+
+  constructor(size: number | 'one host', seed = 1) {
+    this.net = virtualNetwork({ seed, latency: 0.5, plugins: [shardedMap()] })
+    this.#options =
+      size === 'one host' ? { disk: new MemoryDisk() } : { join: Array.from({ length: size }, (_, i) => `n${i}`) }
+  }
+
+  at(index: number): Member {
+    return this.#members.get(index) as Member
+  }
+
+  disk(index: number): MemoryDisk {
+    return this.net.disk(this.at(index).node)
+  }
+
+  /** Starts a server, without waiting for it. */
+  async launch(index: number, own: VirtualNodeOptions = {}, mapOptions: ShardedMapOptions = {}): Promise<Member> {
+    const old = this.#members.get(index)?.node
+    const options = { name: `n${index}`, dataDir: '/data', ...this.#options, ...own }
+    const node = await (old ? this.net.restart(old, options) : this.net.createNode(options))
+    const member = { node, map: node.shardedMap('m', mapOptions), warnings: [] as string[] }
+    node.on('warning', ({ code }) => member.warnings.push(code))
+    member.map.on('loss', () => this.losses++)
+    this.#members.set(index, member)
+    return member
+  }
+
+  async start(indexes: readonly number[], options: VirtualNodeOptions = {}): Promise<Member> {
+    for (const index of indexes) await this.launch(index, options)
+    await this.net.settle(Promise.all(indexes.map((index) => this.at(index).map.ready())))
+    return this.at(indexes[0] as number)
+  }
+
+  /** Resolves with the unconfirmed state. */
+  async stop(indexes: readonly number[]): Promise<unknown[]> {
+    const results = await this.net.settle(Promise.all(indexes.map((index) => this.at(index).node.leave())))
+    return results.flatMap(({ unconfirmed }) => unconfirmed)
+  }
+
+  kill(indexes: readonly number[]): void {
+    for (const index of indexes) this.net.crash(this.at(index).node)
+  }
+
+  fill({ map }: Member): Promise<unknown> {
+    return this.net.settle(Promise.all(KEYS.map((key) => map.set(key, key))))
+  }
+
+  /** Resolves with the keys that have their value. */
+  async keys({ map }: Member): Promise<string[]> {
+    const values = await this.net.settle(Promise.all(KEYS.map((key) => map.get(key))))
+    return KEYS.filter((key, i) => values[i] === key)
+  }
+
+  codeOf(promise: Promise<unknown>): Promise<unknown> {
+    return this.net.settle(promise.then(String, (error: { code: string }) => error.code))
+  }
+}
+
+async function filled(size: number | 'one host', count = size === 'one host' ? 1 : size, seed = 1): Promise<Servers> {
+  const servers = new Servers(size, seed)
+  await servers.fill(await servers.start([...Array(count).keys()]))
+  return servers
+}
+
+const codesOf = ({ node }: Member): string[] => node.findings().map(({ code }) => code)
+
+describe('a map with a data directory', () => {
+  it('outlasts a power cut of a single server, and its TTLs count the time in between', async () => {
+    const servers = await filled('one host')
+    const { net } = servers
+    const { map, node } = servers.at(0)
+    await net.settle(Promise.all([1, 24].map((hours) => map.set(`${hours} h`, true, { ttlMs: hours * HOUR_MS }))))
+    await net.settle(map.delete('key-0'))
+    net.cutPower(node)
+    await net.advance(10 * HOUR_MS)
+    const restarted = await servers.start([0])
+    expect([await servers.keys(restarted), restarted.warnings, codesOf(restarted)]).toEqual([KEYS.slice(1), [], []])
+    expect(await net.settle(restarted.map.get('1 h'))).toBeUndefined()
+    expect(((await net.settle(restarted.map.getEntry('24 h')))?.ttlMs ?? 0) / HOUR_MS).toBeCloseTo(14, 1)
+  })
+
+  it('keeps its keys when its handle is closed and opened again', async () => {
+    const servers = await filled('one host')
+    const member = servers.at(0)
+    expect(await servers.net.settle(member.map.close())).toEqual({ unconfirmed: [] })
+    expect(await servers.keys({ ...member, map: member.node.shardedMap('m') })).toEqual(KEYS)
+  })
+
+  it.for([1, 3])('keeps the keys of %i server(s) through a stop of 70 minutes', async (size) => {
+    const servers = await filled(size)
+    const all = [...Array(size).keys()]
+    expect(await servers.stop(all)).toEqual([])
+    await servers.net.fastForward(70 * 60_000)
+    expect(await servers.keys(await servers.start(all))).toEqual(KEYS)
+  })
+
+  it('loses nothing if one server is killed while all stop', async () => {
+    for (let killAtMs = 0.5; killAtMs <= 5; killAtMs += 0.5) {
+      const servers = await filled(3)
+      for (const index of [0, 1, 2]) void servers.at(index).node.leave()
+      await servers.net.advance(killAtMs)
+      servers.kill([2])
+      await servers.stop([0, 1])
+      expect(await servers.keys(await servers.start([0, 1, 2])), `${killAtMs} ms`).toEqual(KEYS)
+    }
+  })
+
+  it('reports no loss if one server starts while another is still stopping', async () => {
+    for (let seed = 1; seed <= bySize(10, 40); seed++) {
+      const servers = await filled(3, 3, seed)
+      const { net } = servers
+      const restart = async (index: number): Promise<void> => {
+        await net.sleep(index * 10 * seed)
+        await servers.at(index).node.leave()
+        await net.sleep(100)
+        await (await servers.launch(index)).map.ready()
+      }
+      await net.settle(Promise.all([0, 1, 2].map(restart)))
+      expect([await servers.keys(servers.at(0)), servers.losses], `seed ${seed}`).toEqual([KEYS, 0])
+    }
+  })
+
+  it('loses nothing if two of three workers run out of time for their handover', async () => {
+    const servers = await filled('one host', 3)
+    const { net } = servers
+    const leaves = []
+    for (const index of [1, 2]) {
+      const { node } = await servers.launch(index + 2)
+      await net.advance(5)
+      net.block(node, 1500)
+      leaves.push(servers.at(index).node.leave({ timeoutMs: 1290 }))
+      await net.advance(20)
+    }
+    const unconfirmed = (await net.settle(Promise.all(leaves))).flatMap((result) => result.unconfirmed)
+    expect(unconfirmed).toMatchObject(Array(2).fill({ reason: 'timeout', isOnDisk: true }))
+    expect([await servers.keys(servers.at(0)), servers.losses]).toEqual([KEYS, 0])
+  })
+
+  it('lets a surviving worker read the copies of those that were killed', async () => {
+    const servers = await filled('one host', 4)
+    servers.kill([1, 2, 3])
+    expect([await servers.keys(servers.at(0)), servers.losses, codesOf(servers.at(0))]).toEqual([KEYS, 0, []])
+    servers.kill([0])
+    expect(await servers.keys(await servers.start([1]))).toEqual(KEYS)
+  })
+
+  it('drops an obsolete copy, also after more views than the history remembers', async () => {
+    const servers = await filled(2)
+    const { net } = servers
+    const { node } = servers.at(0)
+    servers.kill([1])
+    let { map } = servers.at(0)
+    await net.settle(map.clear())
+    for (let i = 0; i < 1100; i++) {
+      await net.settle(map.close())
+      map = node.shardedMap('m')
+      await net.settle(map.ready())
+      if (i < 12) await servers.fill({ ...servers.at(0), map }).then(() => net.settle(map.clear()))
+      if (i === 12) await net.fastForward(2 * HOUR_MS).then(() => net.advance(2000)) // until the tombstones are gone
+    }
+    expect(await servers.keys(await servers.start([1]))).toEqual([])
+  })
+
+  it('does not store a map with requireQuorum', async () => {
+    const servers = new Servers('one host')
+    const { map } = await servers.launch(0, { partition: { expected: 1 } }, { requireQuorum: true })
+    await servers.net.settle(map.ready().then(() => map.set('key', 1)))
+    expect(await servers.disk(0).mount().files.list('/data/maps')).toEqual([])
+  })
+})
+
+describe('servers that run while others are down', () => {
+  it('do not get back the keys that they have cleared', async () => {
+    for (const isTogether of [true, false]) {
+      const servers = await filled(2)
+      await servers.stop([0, 1])
+      await servers.net.settle((await servers.start([0])).map.clear())
+      await servers.stop([0])
+      if (!isTogether) await servers.start([0])
+      expect(await servers.keys(await servers.start(isTogether ? [0, 1] : [1]))).toEqual([])
+    }
+  })
+
+  it.for([true, false])('clear only one Keyv namespace (evict: %s)', async (evict) => {
+    const servers = new Servers(2)
+    const open = ({ map }: Member, namespace: string) => Object.assign(new KeyvStore(map, { evict }), { namespace })
+    const first = await servers.start([0, 1])
+    for (const name of ['x', 'y'])
+      await servers.net.settle(Promise.all(KEYS.map((key) => open(first, name).set(key, 1))))
+    await servers.stop([0, 1])
+    await servers.net.settle(open(await servers.start([0]), 'x').clear())
+    const last = await servers.start([1])
+    const count = async (name: string): Promise<number> =>
+      (await servers.net.settle(Promise.all(KEYS.map((key) => open(last, name).get(key))))).filter(Boolean).length
+    expect([await count('x'), await count('y')]).toEqual([0, KEYS.length])
+  })
+
+  it('say which keys are away, get them back after a year, and remember the deletions until then', async () => {
+    const servers = await filled(3)
+    const { net } = servers
+    servers.kill([0, 1, 2])
+    const alone = await servers.start([0])
+    const away = KEYS.length - (await servers.keys(alone)).length
+    expect([away > 0, codesOf(alone), alone.warnings.includes('ERR_UNAVAILABLE')]).toEqual([
+      true,
+      ['ERR_UNAVAILABLE'],
+      true,
+    ])
+    await net.settle(Promise.all(KEYS.slice(100).map((key) => alone.map.delete(key))))
+    await net.fastForward(365 * 24 * HOUR_MS)
+    await servers.keys(alone)
+    await servers.start([0])
+    await net.advance(3000)
+    expect(await servers.keys(await servers.start([1]))).toEqual(KEYS.slice(0, 100))
+    expect([await servers.keys(await servers.start([2])), servers.losses]).toEqual([KEYS.slice(0, 100), 0])
+    expect(codesOf(servers.at(0))).toEqual([])
+  })
+
+  it('fail to clear the map until an operator gives the missing keys up', async () => {
+    const servers = await filled(3)
+    const { map, node } = servers.at(0)
+    servers.kill([1, 2])
+    expect(await servers.codeOf(map.clear())).toBe('ERR_UNAVAILABLE')
+    for (const name of ['n1', 'n2']) await servers.net.settle(node.remove(name, { prune: true }))
+    await servers.net.until(() => servers.losses > 0)
+    await servers.net.settle(map.clear())
+    expect(await servers.keys(await servers.start([1]))).toEqual([])
+  })
+
+  it('report a loss when the others return with empty disks', async () => {
+    const servers = await filled(3)
+    servers.kill([1, 2])
+    for (const index of [1, 2]) await servers.launch(index, { disk: new MemoryDisk() })
+    await servers.net.until(() => servers.losses === 3)
+    await servers.net.settle(servers.at(0).map.ready())
+    expect(codesOf(servers.at(0))).toEqual([])
+  })
+})
+
+describe('a disk', () => {
+  it.for([
+    [1, 'fill', 'ERR_DISK_FULL'],
+    [1, 'fail', 'ERR_FILE'],
+    [2, 'fill', 'ERR_DISK_FULL'],
+  ] as const)(
+    'of one of %i server(s) can %s: reads go on, writes fail, and the map recovers',
+    async ([size, fault, code]) => {
+      const servers = await filled(size)
+      const { net } = servers
+      const { map } = servers.at(0)
+      const store = new SessionStore(servers.at(0).node.shardedMap('sessions'))
+      await net.settle(store.set('id', { user: 'asha' }))
+      const repair = servers.disk(size - 1)[fault]()
+      expect(await servers.codeOf(map.set('new', 'x'.repeat(1000), { timeoutMs: 1000 }))).toBe('ERR_TIMEOUT')
+      expect(await Promise.all([servers.codeOf(map.delete('key-0'))])).toEqual(['ERR_FILE'])
+      expect(await servers.keys(servers.at(0))).toEqual(KEYS)
+      expect(await net.settle(store.get('id'))).toMatchObject({ user: 'asha' })
+      if (fault === 'fail') expect(await servers.codeOf(store.destroy('id'))).toBe('ERR_TIMEOUT')
+      expect(servers.at(size - 1).node.findings()[0]).toMatchObject({
+        code,
+        message: expect.stringContaining('/data/maps'),
+      })
+      repair()
+      await net.until(() => codesOf(servers.at(size - 1)).length === 0)
+      await net.advance(100)
+      await net.settle(map.delete('key-0'))
+      const all = [...Array(size).keys()]
+      servers.kill(all)
+      expect(await servers.keys(await servers.start(all))).toEqual(KEYS.slice(1))
+    },
+  )
+
+  it('that is full lets a single server start, and serve reads', async () => {
+    const servers = await filled('one host')
+    servers.kill([0])
+    const repair = servers.disk(0).fill(-1000)
+    const member = await servers.start([0])
+    expect([await servers.keys(member), await servers.codeOf(member.map.delete('key-0'))]).toEqual([KEYS, 'ERR_FILE'])
+    repair()
+    await servers.net.until(() => codesOf(member).length === 0)
+    await servers.net.settle(member.map.delete('key-0'))
+    expect(await servers.keys(await servers.start([0]))).toEqual(KEYS.slice(1))
+  })
+
+  it('with a damaged copy has that set aside, and the backups replace it', async () => {
+    const servers = await filled(2)
+    servers.kill([0, 1])
+    const mount = servers.disk(0).mount()
+    const folder = `/data/maps/${(await mount.files.list('/data/maps')).join()}`
+    const [copy] = await mount.files.list(folder)
+    const storage = await mount.openStorage(`${folder}/${copy}`, () => {})
+    const [[key, record] = ['', new Uint8Array()]] = storage.entries('')
+    await new Promise<void>((resolve) => storage.write([[key, record.slice(0, -1)]], resolve))
+    await storage.close?.()
+    const member = await servers.start([0, 1])
+    expect([await servers.keys(member), member.warnings]).toEqual([KEYS, ['ERR_MAP_FILE']])
+    expect(await mount.files.list(folder)).toContainEqual(expect.stringContaining(`${copy}.damaged`))
+  })
+})
+
+it('remembers deletions for a partition, however many have expired since a crash', async () => {
+  const { net, members, all } = await start(5, { maxBytes: 400 * 1024 })
+  const [a, b, c, d, crashed] = members
+  net.crash(crashed.node)
+  await net.advance(20_000)
+  for (let hour = 0; hour < 6; hour++) {
+    await all((key) => a.map.set(`${hour} ${key}`, 1).then(() => a.map.delete(`${hour} ${key}`)))
+    await all((key) => a.map.set(`${hour}+ ${key}`, 1).then(() => a.map.delete(`${hour}+ ${key}`)))
+    for (let i = 0; i < 7; i++) await net.fastForward(600_000).then(() => net.advance(1500))
+  }
+  await all((key) => a.map.set(key, 'valid'))
+  const heal = net.partition([a.node, b.node], [c.node, d.node])
+  await net.advance(60_000)
+  await all((key) => a.map.delete(key))
+  heal()
+  await net.until(() => a.node.member(d.node.name)?.status === 'alive')
+  await net.advance(10_000)
+  expect((await all((key) => a.map.get(key))).filter(Boolean)).toEqual([])
+})

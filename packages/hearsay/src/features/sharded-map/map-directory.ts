@@ -1,0 +1,165 @@
+import { DecodeError, encodeUtf8, errorMessage, type HearsayError, randomUint48, toHex } from 'hearsay-common'
+import { fileError } from 'hearsay-common/io'
+import { sha256 } from '../../core/sha256.ts'
+import type { ClosableStorage } from '../../host/host.ts'
+import type { Context } from '../../plugin-api/context.ts'
+import type { DiskMonitor } from '../../plugin-api/disk-monitor.ts'
+import { type Directory, readCopy, type StoredCopy } from './protocol/disk.ts'
+import type { Replication } from './protocol/replication.ts'
+
+/** The name of a copy's folder is its id. */
+const COPY_NAME = /^\d+$/
+/** How many pages of records are checked in one turn of the event loop. */
+const PAGES_PER_TURN = 64
+
+/**
+ * The copies of one map in the node's data directory. Each process has one open as its own, and opens the idle ones when
+ * the protocol needs them. A copy is never removed, because another process may be about to open it.
+ */
+export class MapDirectory implements Directory {
+  /** A copy that a process outside the view had open at the last search. */
+  busy: string | undefined
+  readonly #context: Context
+  readonly #monitor: DiskMonitor
+  readonly #subject: string
+  readonly #folders: readonly [parent: string, own: string]
+  readonly #open = new Map<StoredCopy, { readonly path: string; readonly storage: ClosableStorage }>()
+  #replication: Replication | undefined
+  /** The tasks run one after another. */
+  #tasks: Promise<unknown> = Promise.resolve()
+  #isClosed = false
+
+  constructor(context: Context, monitor: DiskMonitor, dataDir: string, name: string, subject: string) {
+    const parent = `${context.host.files.resolve(dataDir)}/maps`
+    // A map's name may not be valid for a folder, or may differ from another only in case.
+    const hash = toHex(sha256(encodeUtf8(name)).subarray(0, 4))
+    this.#context = context
+    this.#monitor = monitor
+    this.#subject = subject
+    this.#folders = [parent, `${parent}/${name.replace(/[^\w-]/g, '_').slice(0, 40)}-${hash}`]
+  }
+
+  /** Gives the protocol an idle copy, or else a new one. Waits while the disk is full. @throws {HearsayError} */
+  open(replication: Replication): Promise<void> {
+    const { host } = this.#context
+    const step = async (): Promise<void> => {
+      if (this.#isClosed) return
+      for (const folder of this.#folders)
+        await host.files.createFolder(folder).then(() => host.files.syncFolderOf(folder))
+      for (const ids = await this.#list(); this.#replication === undefined; ) {
+        const copy = await this.#read(ids.shift() ?? randomUint48(() => host.random()))
+        if (this.#isClosed) return
+        if (typeof copy !== 'object') continue
+        this.#replication = replication
+        this.#run(() => replication.attach(copy, this))
+      }
+    }
+    return new Promise((resolve, reject) => {
+      const attempt = (): Promise<void> => this.#enqueue(step).then(resolve)
+      this.#monitor.attempt(this.#subject, this.#folders[1], attempt).catch(reject)
+    })
+  }
+
+  search(claimed: ReadonlySet<number>, onDone: (isBusy: boolean) => void): void {
+    const step = async (): Promise<void> => {
+      let busy: string | undefined
+      for (const id of await this.#list()) {
+        if (this.#isClosed || claimed.has(id) || [...this.#open.keys()].some(({ ids }) => ids[0] === id)) continue
+        const copy = await this.#read(id)
+        if (copy === 'busy') busy = this.#pathOf(id)
+        else if (copy?.ids.length === 1) await this.#close(copy)
+        else if (copy !== undefined) this.#run(() => this.#replication?.adopt(copy))
+      }
+      this.busy = busy
+    }
+    void this.#enqueue(step)
+      .catch((error: unknown) => (this.#warn('its other copies cannot be read', error), (this.busy = this.#folders[1])))
+      .then(() => this.#run(() => onDone(this.busy !== undefined)))
+  }
+
+  release(copy: StoredCopy): void {
+    const step = async (): Promise<void> => this.#open.get(copy)?.storage.clear?.()
+    // A copy that could not be emptied is obsolete.
+    void this.#enqueue(() => step().finally(() => this.#close(copy))).catch(() => {})
+  }
+
+  /** Resolves when all writes are on the disk, and the copies are free for other processes. Never rejects. */
+  close(): Promise<unknown> {
+    this.#isClosed = true
+    this.#monitor.clear(this.#folders[1])
+    return this.#enqueue(() => Promise.allSettled([...this.#open.keys()].map((copy) => this.#close(copy))))
+  }
+
+  async #list(): Promise<number[]> {
+    return (await this.#context.host.files.list(this.#folders[1])).filter((name) => COPY_NAME.test(name)).map(Number)
+  }
+
+  #pathOf(id: number): string {
+    return `${this.#folders[1]}/${id}`
+  }
+
+  /** Opens a copy. A damaged one is set aside. */
+  async #read(id: number): Promise<StoredCopy | 'busy' | undefined> {
+    const { host } = this.#context
+    const path = this.#pathOf(id)
+    let storage: ClosableStorage | undefined
+    try {
+      const opened = (storage = await host.openStorage(path, (error) => this.#onFailure(path, opened, error)))
+      const reading = readCopy(this.#guarded(opened), id)
+      for (let pages = 1; ; pages++) {
+        const { done, value } = reading.next()
+        if (done === true) return this.#open.set(value, { path, storage }) && value
+        if (pages % PAGES_PER_TURN === 0 && !this.#isClosed) await new Promise<void>((resolve) => host.defer(resolve))
+      }
+    } catch (error) {
+      const { code } = error as HearsayError
+      await storage?.close?.()
+      if (code === 'ERR_BUSY') return 'busy'
+      if (code !== 'ERR_CORRUPT' && !(error instanceof DecodeError)) throw error
+      const target = `${path}.damaged-${Math.floor(host.wallClock())}`
+      await host.files.rename(path, target).catch(() => {}) // another process may have been faster
+      return void this.#warn(`it goes on without a damaged copy, which is now ${target}`, error)
+    }
+  }
+
+  async #close(copy: StoredCopy): Promise<void> {
+    const { path = '', storage } = this.#open.get(copy) ?? {}
+    this.#open.delete(copy)
+    this.#monitor.clear(path)
+    await storage?.close?.()
+  }
+
+  /** Returns a storage whose callbacks run as steps of the protocol. */
+  #guarded(storage: ClosableStorage): StoredCopy['storage'] {
+    return {
+      get: (key) => storage.get(key),
+      entries: (from, to) => storage.entries(from, to),
+      write: (batch, onDurable) => storage.write(batch, () => this.#run(onDurable)),
+    }
+  }
+
+  #onFailure(path: string, storage: ClosableStorage, cause: Error): void {
+    const subject = this.#subject
+    const { code, message } = fileError(cause, path)
+    if (this.#isClosed) return
+    this.#context.warn({ code, subject, message: `${subject} refuses writes until its disk works again: ${message}` })
+    this.#monitor.report(subject, path, cause, async () => storage.retry?.())
+    this.#run(() => this.#replication?.onDiskFailure())
+  }
+
+  #enqueue<T>(task: () => Promise<T>): Promise<T> {
+    const result = this.#tasks.then(task)
+    this.#tasks = result.catch(() => {})
+    return result
+  }
+
+  #run(action: () => void): void {
+    if (!this.#isClosed) this.#context.run(action)
+  }
+
+  #warn(problem: string, cause: unknown): void {
+    const subject = this.#subject
+    const message = `${subject}: ${problem}: ${errorMessage(cause)}`
+    this.#context.warn({ code: 'ERR_MAP_FILE', subject, message, cause })
+  }
+}

@@ -1,0 +1,268 @@
+import { ByteReader, ByteWriter } from 'hearsay-common'
+import { crc32 } from '../../../codec/index.ts'
+import { SHARD_COUNT } from '../../../core/placement.ts'
+import type { Ballot } from '../../../core/ports.ts'
+import type { RecordStorage, StorageWrite } from '../../../core/record-storage.ts'
+import { History } from './history.ts'
+import { MAX_TIME_US, readChange, ShardCopy, writeChange } from './shard-copy.ts'
+import type { Shard, ShardTable } from './shard-table.ts'
+import { TUNING, until, type Work } from './work.ts'
+
+/** The key of the record with the ids and the history. It sorts after those of the shards. */
+const HEAD = 'head'
+const CHECKSUM_BYTES = 4
+/** How many records are read in one step. */
+const PAGE_RECORDS = 64
+/** The most ids that a copy keeps through starts that never reach a settled view. */
+const MAX_IDS = 256
+
+/** What one process after another has stored of a map. */
+export interface StoredCopy {
+  readonly storage: RecordStorage
+  /** The id of the copy itself, and then those of the members that have written it. */
+  readonly ids: readonly number[]
+  readonly history: History
+  /** How far the ring's clock was ahead of this host's wall clock, in microseconds. */
+  readonly clockOffsetUs: number
+}
+
+/** The copies of a map in this node's data directory. */
+export interface Directory {
+  /**
+   * Passes each copy that is not in use to `Replication.adopt()`.
+   * @param onDone - Is told whether a process outside the view has a copy open.
+   */
+  search(claimed: ReadonlySet<number>, onDone: (isBusy: boolean) => void): void
+  /** Empties an adopted copy, and leaves it to the next process. */
+  release(copy: StoredCopy): void
+}
+
+/** The services that a {@link Disk} needs from its map. */
+export interface DiskOwner {
+  /** The id of this member. */
+  readonly id: number
+  elapsed(): number
+  wallClock(): number
+  /** Returns the ring's clock, in microseconds. */
+  time(): number
+  /** Asks for a call of {@link Disk.flush}. */
+  wake(): void
+  /** Asks for a call of {@link Disk.onTick}. */
+  wakeLater(): unknown
+}
+
+/**
+ * Keeps a member's shards in a storage, as one record each. One batch is on its way at a time, and the shards that change
+ * meanwhile form the next one. See README.md.
+ */
+export class Disk {
+  readonly directory: Directory
+  /** Whether the batch that is on its way has failed, and is being retried. */
+  hasFailed = false
+  /** The latest view that all of its members have recorded. Each record names it, so no shard is stored without one. */
+  view: Ballot | undefined
+  readonly #storage: RecordStorage
+  readonly #table: ShardTable
+  readonly #owner: DiskOwner
+  #ids: readonly number[]
+  readonly #adopted: StoredCopy[] = []
+  /** The copies that are not in the table yet, each with the key at which to go on. */
+  readonly #unread = new Map<StoredCopy, string>()
+  readonly #changed = new Set<number>()
+  #head: Uint8Array | undefined
+  #waiting: (() => unknown)[] = []
+  #writing: { readonly shards: Set<number>; readonly waiting: (() => unknown)[] } | undefined
+  #isUrgent = false
+
+  constructor(own: StoredCopy, directory: Directory, table: ShardTable, owner: DiskOwner) {
+    this.directory = directory
+    this.#storage = own.storage
+    this.#table = table
+    this.#owner = owner
+    this.#ids = [...own.ids.filter((_, i) => i === 0 || i > own.ids.length - MAX_IDS), owner.id]
+    this.#unread.set(own, '')
+  }
+
+  /** The ids of the copies that this member has open, and of the members that have written them. */
+  get ids(): number[] {
+    return [...this.#ids, ...this.#adopted.flatMap(({ ids }) => ids)]
+  }
+
+  /** Call it when all members have recorded a view. */
+  enter(view: Ballot): void {
+    this.view = view
+    this.#schedule(false)
+  }
+
+  adopt(copy: StoredCopy): void {
+    this.#adopted.push(copy)
+    this.#unread.set(copy, '')
+  }
+
+  /** Call it when all members have stored a settled view, which has the content of the adopted copies. */
+  release(history: History): void {
+    this.#ids = this.#ids.filter((id, i) => i === 0 || history.has(id))
+    for (const copy of this.#adopted.splice(0)) this.directory.release(copy)
+  }
+
+  /** Passes the stored shards that are not obsolete to `restore`, which returns whether it has changed the table. */
+  *load(history: History, restore: (id: number, copy: ShardCopy) => boolean): Work {
+    for (const [stored, start] of this.#unread) {
+      const isOwn = stored.storage === this.#storage
+      const isObsolete = history.obsoleteIn(stored.ids)
+      for (const page of pagesOf(stored.storage, start)) {
+        for (const [key, record] of page) {
+          const id = Number(key)
+          const from = new ByteReader(record.subarray(CHECKSUM_BYTES))
+          const isDropped = isObsolete(id, { number: from.integer('a view number'), digest: from.integer('a digest') })
+          const isRestored = !isDropped && restore(id, this.#readShard(from))
+          if (isOwn ? isDropped : isRestored) this.onChange(id)
+        }
+        this.#unread.set(stored, `${page.at(-1)?.[0]}\0`)
+        yield 4 * page.length
+      }
+      this.#unread.delete(stored)
+    }
+  }
+
+  /** Call it when a shard has changed, or has been dropped. A lazy change waits for the next batch or tick. */
+  onChange(id: number, isLazy = false): void {
+    this.#changed.add(id)
+    this.#schedule(isLazy)
+  }
+
+  /** Returns whether a shard has changes that would not survive a crash. */
+  isBehind(id: number): boolean {
+    return this.#changed.has(id) || this.#writing?.shards.has(id) === true
+  }
+
+  /** Calls `onStored` once all changes so far would survive a crash. */
+  afterStored(onStored: () => unknown, isLazy = false): void {
+    if (this.#changed.size > 0 || this.#head !== undefined) {
+      this.#waiting.push(onStored)
+      this.#schedule(isLazy)
+    } else if (this.#writing === undefined) onStored()
+    else this.#writing.waiting.push(onStored)
+  }
+
+  /**
+   * Stores the history, after all changes so far. Returns whether that has succeeded.
+   * @param mayFail - Whether to stop waiting if the disk fails.
+   */
+  *record(history: History, mayFail = true): Work<boolean> {
+    let isStored = false
+    this.#head = encode((into) => {
+      for (const number of [this.#ids.length, ...this.#ids]) into.integer(number)
+      into.double(this.#owner.time() - 1000 * this.#owner.wallClock())
+      history.write(into)
+    })
+    this.afterStored(() => (isStored = true))
+    yield* until(() => isStored || (mayFail && this.hasFailed))
+    return isStored
+  }
+
+  onTick(): void {
+    this.#isUrgent ||= this.#changed.size > 0
+  }
+
+  flush(): void {
+    if (this.#isUrgent && this.#writing === undefined) this.#write(TUNING.diskBatchBytes)
+  }
+
+  /** Writes the remaining changes, of which none has been acknowledged as stored. */
+  close(): void {
+    this.#write(Number.POSITIVE_INFINITY)
+  }
+
+  #schedule(isLazy: boolean): void {
+    this.#isUrgent ||= !isLazy
+    if (isLazy) this.#owner.wakeLater()
+    else this.#owner.wake()
+  }
+
+  #write(maxBytes: number): void {
+    const { view } = this
+    const batch: StorageWrite[] = []
+    const shards = new Set<number>()
+    let bytes = 0
+    for (const id of this.#changed) {
+      if (view === undefined || bytes >= maxBytes) break
+      const shard = this.#table.get(id)
+      const record = shard && encode((into) => this.#writeShard(into, shard, view))
+      batch.push([String(id).padStart(String(SHARD_COUNT).length, '0'), record])
+      bytes += 1024 + (record?.length ?? 0) // a record costs time, however small it is
+      shards.add(id)
+      this.#changed.delete(id)
+    }
+    this.#isUrgent = view !== undefined && this.#changed.size > 0
+    if (!this.#isUrgent && this.#head !== undefined) batch.push([HEAD, this.#head])
+    const writing = { shards, waiting: this.#isUrgent ? [] : this.#waiting.splice(0) }
+    if (!this.#isUrgent) this.#head = undefined
+    if (batch.length + writing.waiting.length === 0) return
+    this.#writing = writing
+    this.#storage.write(batch, () => {
+      this.#writing = undefined
+      this.hasFailed = false
+      for (const onStored of writing.waiting) onStored()
+      this.#owner.wake()
+    })
+  }
+
+  /** An owner stores its pending writes while the backups do, and not after them. The TTLs count from the wall-clock time. */
+  #writeShard(into: ByteWriter, { copy, pending = [] }: Shard, { number, digest }: Ballot): void {
+    const now = this.#owner.elapsed()
+    for (const field of [number, digest]) into.integer(field)
+    into.double(this.#owner.wallClock())
+    copy.write(into, now)
+    for (const { change } of pending) writeChange(into, change, now)
+  }
+
+  #readShard(from: ByteReader): ShardCopy {
+    const ageMs = Math.max(0, this.#owner.wallClock() - from.double('a time'))
+    const clock = { now: this.#owner.elapsed() - ageMs, maxVersion: 2 * MAX_TIME_US, maxView: Number.MAX_SAFE_INTEGER }
+    const copy = ShardCopy.read(from, clock)
+    while (!from.isAtEnd) copy.apply(readChange(from, clock))
+    return copy
+  }
+}
+
+/** Checks all records of a storage, and reads its history. @throws {DecodeError} If it is damaged. */
+export function* readCopy(storage: RecordStorage, id: number): Work<StoredCopy> {
+  const head = storage.get(HEAD)
+  for (const page of pagesOf(storage, '')) {
+    for (const [, record] of page) verify(record)
+    yield page.length
+  }
+  if (head === undefined) return { storage, ids: [id], clockOffsetUs: 0, history: new History() }
+  const from = verify(head)
+  const ids = Array.from({ length: from.count('ids') }, () => from.integer('an id'))
+  const clockOffsetUs = from.double('a clock')
+  return { storage, ids: [id, ...ids.slice(1)], clockOffsetUs, history: History.read(from, Number.MAX_SAFE_INTEGER) }
+}
+
+/** Yields the records of the shards. The storage may change between two pages. */
+function* pagesOf(storage: RecordStorage, start: string): Generator<(readonly [key: string, record: Uint8Array])[]> {
+  for (let from = start; ; ) {
+    const page = []
+    for (const entry of storage.entries(from, HEAD)) if (entry[0] >= HEAD || page.push(entry) === PAGE_RECORDS) break
+    if (page.length === 0) return
+    from = `${page.at(-1)?.[0]}\0`
+    yield page
+  }
+}
+
+function encode(write: (into: ByteWriter) => void): Uint8Array {
+  const into = new ByteWriter()
+  into.raw(new Uint8Array(CHECKSUM_BYTES))
+  write(into)
+  const record = into.toBytes()
+  new DataView(record.buffer, record.byteOffset).setUint32(0, crc32(record.subarray(CHECKSUM_BYTES)))
+  return record
+}
+
+function verify(record: Uint8Array): ByteReader {
+  const body = record.subarray(CHECKSUM_BYTES)
+  const from = new ByteReader(body)
+  const isIntact = body.length > 0 && new DataView(record.buffer, record.byteOffset).getUint32(0) === crc32(body)
+  return isIntact ? from : from.fail('a record has a wrong checksum')
+}

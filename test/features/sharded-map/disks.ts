@@ -1,0 +1,255 @@
+import { randomInt, shuffle } from 'hearsay-common'
+import type { Plugin } from '../../../packages/hearsay/src/index.ts'
+import { MemoryDisk, virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
+import { pick, randomStream, SECOND } from '../../simulation/whole-node/plan.ts'
+import type { RunOutcome } from '../../support/seed.ts'
+import { mapViolations } from './checker.ts'
+import { type Fault, MapHistory, type MapSetup } from './history.ts'
+import { type MapNode, mapPlugins, MapWorkload } from './workload.ts'
+
+/** The number of workers on each host. */
+const LAYOUTS = {
+  'one host': [[1], [2], [3], [4]],
+  hosts: [
+    [1, 1],
+    [1, 1, 1],
+    [2, 2],
+    [2, 1, 1],
+    [1, 1, 1, 1],
+  ],
+} as const
+const YEAR_MS = 365 * 86_400_000
+const ABSENCES_MS = [60 * SECOND, 7200 * SECOND, YEAR_MS]
+const RECOVERY_MS = 120 * SECOND
+/** More changes of a shard's owner than its version vector remembers. */
+const RESTARTS = 13
+
+/** A place for a process. The workers of a host are virtual machines that share a disk. */
+interface Worker {
+  readonly name: string
+  readonly host: number
+  node?: MapNode
+  /** Undefined while no process runs. */
+  workload?: MapWorkload | undefined
+}
+
+/** Returns a plugin that makes a storage take time. A process that ends before a flush loses the writes since the last one. */
+function slowStorage(delayMs: () => number, onStep: () => void): Plugin {
+  return {
+    name: 'slow-storage',
+    setup({ host }) {
+      const open = host.openStorage.bind(host)
+      const pause = (): Promise<void> => new Promise((resolve) => host.schedule(delayMs(), () => resolve(onStep())))
+      host.openStorage = async (...args) => {
+        const storage = await open(...args)
+        const [write, close] = [storage.write.bind(storage), storage.close?.bind(storage)]
+        let flushed = pause()
+        await flushed
+        storage.write = (batch, onDurable) => {
+          const flush = (): Promise<void> => new Promise((resolve) => write(batch, resolve))
+          flushed = flushed.then(pause).then(flush).then(pause).then(onDurable)
+        }
+        storage.close = () => flushed.then(close)
+        return storage
+      }
+      return {}
+    },
+  }
+}
+
+/**
+ * Ends any or all processes of a cluster with data directories, at any moment and in any way. The history has no crash and no
+ * outage, so the checker excuses no loss. Only servers that start while other hosts stay down count as a partition.
+ */
+export async function runDisks(
+  seed: number,
+  setup: MapSetup,
+  world: keyof typeof LAYOUTS,
+): Promise<[RunOutcome, operations: number]> {
+  const random = randomStream(seed, 'disks')
+  const layout = pick<readonly number[]>(LAYOUTS[world], random)
+  const latency = pick([0.2, 2, 10], random)
+  const flushMs = pick([1, 5, 30], random)
+  let onStep = (): void => {}
+  const storage = slowStorage(
+    () => randomInt(random, flushMs + 1),
+    () => onStep(),
+  )
+  const plugins = [...mapPlugins(), storage] as const
+  const net = virtualNetwork({ seed, latency, jitterMs: latency, plugins, checkInvariants: seed % 7 === 0 })
+  const history = new MapHistory(setup)
+  const faults: Fault[] = []
+  const problems: string[] = []
+  const disks = layout.map(() => new MemoryDisk())
+  const offsets = layout.map(() => randomInt(random, 3600) * SECOND)
+  const workers = layout.flatMap((count, host) =>
+    Array.from({ length: count }, (_, i): Worker => ({ name: `h${host}-${i}`, host })),
+  )
+  const running = (): Worker[] => workers.filter(({ workload }) => workload !== undefined)
+  const someOf = <T>(items: readonly T[]): T[] => {
+    const all = [...items]
+    shuffle(all, random)
+    return all.slice(0, pick([1, all.length, 1 + randomInt(random, all.length)], random))
+  }
+  let stopLoad = (): void => {}
+  let stops = 0
+  /** Only the code that advances the time can skip some. */
+  let skipMs = 0
+  let afterSkip = (): void => {}
+
+  const startLoad = (): void => {
+    stopLoad = net.setInterval(() => void pick(workers, random).workload?.act(random, 2), 150 / workers.length)
+  }
+  const start = async (worker: Worker): Promise<void> => {
+    const { name, host } = worker
+    const join = layout.length === 1 ? [] : workers.map((other) => other.name)
+    const options = { name, join, zone: `h${host}`, dataDir: '/data', disk: disks[host], clockOffsetMs: offsets[host] }
+    const node = (worker.node = await (worker.node ? net.restart(worker.node, options) : net.createNode(options)))
+    node.on('warning', ({ code, message }) => /INTERNAL|FILE/.test(code) && problems.push(message))
+    worker.workload = new MapWorkload(node, history, history.members.length, () => net.now)
+  }
+  const startAll = (some: readonly Worker[], spreadMs = pick([1, 50, 1000], random)): Promise<unknown> =>
+    Promise.all(some.map((worker) => net.sleep(randomInt(random, spreadMs)).then(() => start(worker))))
+  const kill = (worker: Worker, isPowerCut = false): void => {
+    const { node, workload } = worker
+    worker.workload = undefined
+    workload?.onKilled()
+    if (workload !== undefined) net[isPowerCut ? 'cutPower' : 'crash'](node as MapNode)
+  }
+  /** Waits for a random number of the disks' steps, so that a fault often comes in the middle of some work. */
+  const anyMoment = (): Promise<unknown> => {
+    let left = randomInt(random, pick([4, 12, 40], random))
+    const reached = new Promise<void>((resolve) => (onStep = () => void (left-- === 0 && resolve())))
+    return Promise.race([reached, net.sleep(randomInt(random, 1000))])
+  }
+  /** Returns the workers that have ended. A power cut takes the whole host. */
+  const stop = async (some: readonly Worker[]): Promise<Worker[]> => {
+    const way = pick(['kill', 'kill', 'power cut', 'leave', 'hurried leave', 'leave and kill'], random)
+    const victims = way === 'power cut' ? running().filter(({ host }) => some.some((one) => one.host === host)) : some
+    const timeoutMs = way === 'hurried leave' ? 1 + randomInt(random, 20 * latency + 5 * flushMs) : 3 * SECOND
+    const leave = async ({ node, workload }: Worker): Promise<unknown> =>
+      workload?.leave(() => (node as MapNode).leave({ timeoutMs }))
+    stops++
+    const leaving = way.includes('leave') ? Promise.all(victims.map(leave)) : undefined
+    await (way === 'leave and kill' ? anyMoment() : leaving)
+    for (const worker of victims) kill(worker, way === 'power cut')
+    return [...victims]
+  }
+  const recover = async (): Promise<void> => {
+    const isComplete = ({ node, workload }: Worker): boolean =>
+      node?.members().filter(({ status }) => status === 'alive').length === running().length &&
+      workload?.isReady === true
+    const endAt = net.now + RECOVERY_MS
+    for (let polls = 0; polls < 4; await net.sleep(100)) {
+      polls = running().every(isComplete) ? polls + 1 : 0
+      if (net.now < endAt) continue
+      await Promise.all(running().map(async ({ workload }) => workload?.handle.ready({ timeoutMs: 1000 })))
+      throw new Error('the members have not found each other')
+    }
+    await running()[0]?.workload?.readAll()
+  }
+  /** Runs some faults until the members have recovered. Until then, a write without an answer may still take effect. */
+  const disturb = async (action: () => Promise<unknown>, kind: Fault['kind'] = 'reset'): Promise<void> => {
+    const fault = { kind, from: net.now, to: Infinity }
+    faults.push(fault)
+    await action()
+    await recover()
+    fault.to = net.now
+  }
+  const skip = async (ms: number): Promise<void> => {
+    stopLoad()
+    await net.sleep(SECOND)
+    skipMs = ms
+    await new Promise<void>((resolve) => (afterSkip = resolve))
+    startLoad()
+  }
+
+  /** Restarts some processes, and ends some again while they are starting, loading or taking their keys over. */
+  const restart = async (): Promise<void> => {
+    for (let left = 1 + randomInt(random, 3); left > 0; left--) {
+      await anyMoment()
+      await startAll(await stop(someOf(running())), left > 1 ? 50 : undefined)
+    }
+  }
+  const startWithoutSeeds = async (some: readonly Worker[]): Promise<void> => {
+    await startAll(some, 50)
+    await net.sleep(200)
+    for (const { node } of running()) node?.bootstrap() // after a power cut, the seeds are silent
+    await recover()
+  }
+  const rounds: Readonly<Record<string, () => Promise<void>>> = {
+    restart: () => disturb(restart),
+    async 'full stop'() {
+      await disturb(() => anyMoment().then(() => stop(running())))
+      await skip(pick(ABSENCES_MS, random))
+      // On one host, any process finds all copies.
+      const first = layout.length === 1 ? someOf(workers) : workers
+      await disturb(() => startAll(first).then(() => (randomInt(random, 2) === 0 ? restart() : undefined)))
+      await disturb(() => startAll(workers.filter((worker) => !first.includes(worker))))
+    },
+    async 'long absence'() {
+      const { host } = pick(workers, random)
+      const absent = layout.length === 1 ? someOf(workers).slice(1) : workers.filter((worker) => worker.host === host)
+      await disturb(() => anyMoment().then(() => absent.forEach((worker) => kill(worker))))
+      for (let left = pick([0, 1, RESTARTS], random); left > 0; left--)
+        await disturb(async () => startWithoutSeeds(await stop(running())))
+      await skip(pick(ABSENCES_MS, random))
+      await net.sleep(2 * SECOND) // for the sweep of the tombstones
+      await disturb(() => startAll(absent))
+    },
+    async 'empty disk'() {
+      if (layout.length === 1) return
+      const { host } = pick(workers, random)
+      const others = randomInt(random, 2) === 0 ? [] : someOf(workers)
+      const victims = workers.filter((worker) => worker.host === host || others.includes(worker))
+      await disturb(async () => {
+        await anyMoment()
+        for (const worker of victims) kill(worker)
+        disks[host] = new MemoryDisk()
+        await startAll(victims)
+      })
+    },
+    async 'start without the others'() {
+      if (layout.length === 1) return
+      const early = someOf([...layout.keys()])
+      const first = workers.filter(({ host }) => early.includes(host))
+      await disturb(async () => {
+        await stop(running())
+        await startWithoutSeeds(first)
+        await net.sleep(SECOND)
+        if (randomInt(random, 2) === 0) await stop(running())
+        await startWithoutSeeds(workers.filter((worker) => !first.includes(worker)))
+        await startAll(workers.filter(({ workload }) => workload === undefined))
+      }, 'partition')
+    },
+  }
+  const played: string[] = []
+  const play = async (): Promise<void> => {
+    await disturb(() => startAll(workers, 1))
+    startLoad()
+    for (let left = 3; left > 0; left--) {
+      played.push(pick(['restart', ...Object.keys(rounds)], random))
+      await net.sleep(500)
+      await rounds[played.at(-1) as string]?.()
+    }
+    stopLoad()
+    await net.sleep(SECOND)
+    await Promise.all(running().map(async ({ workload }) => workload?.readAll()))
+    for (const { node } of running())
+      for (const { message } of node?.findings() ?? []) if (message.includes('sharded map')) problems.push(message)
+  }
+  let isOver = false
+  void play()
+    .catch((error: unknown) => problems.push(String(error)))
+    .finally(() => (isOver = true))
+  const isPaused = (): boolean => isOver || skipMs > 0
+  for (await net.advance(20 * RECOVERY_MS, isPaused); skipMs > 0; await net.advance(20 * RECOVERY_MS, isPaused)) {
+    await net.fastForward(skipMs)
+    skipMs = 0
+    afterSkip()
+  }
+  if (!isOver) problems.push('the run has stalled')
+  const [problem] = problems.length > 0 ? problems : mapViolations(history, faults, net.now)
+  const failure = problem && `${problem}\n  with the workers ${layout.join('+')}, after: ${played.join(', ')}`
+  return [{ nodes: workers.length, faults: stops, traceHash: net.traceHash, failure }, history.operations.length]
+}
