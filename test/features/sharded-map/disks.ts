@@ -33,7 +33,7 @@ interface Worker {
   workload?: MapWorkload | undefined
 }
 
-/** Returns a plugin that makes a storage take time. A process that ends before a flush loses the writes since the last one. */
+/** Returns a plugin that makes a map's storage take time. A process that ends before a flush loses the writes since the last one. */
 function slowStorage(delayMs: () => number, onStep: () => void): Plugin {
   return {
     name: 'slow-storage',
@@ -42,6 +42,7 @@ function slowStorage(delayMs: () => number, onStep: () => void): Plugin {
       const pause = (): Promise<void> => new Promise((resolve) => host.schedule(delayMs(), () => resolve(onStep())))
       host.openStorage = async (...args) => {
         const storage = await open(...args)
+        if (!args[0].includes('/maps/')) return storage // the others are only locks
         const [write, close] = [storage.write.bind(storage), storage.close?.bind(storage)]
         let flushed = pause()
         await flushed

@@ -57,7 +57,7 @@ class Servers {
     for (const index of indexes) this.net.crash(this.at(index).node)
   }
 
-  fill({ map }: Member): Promise<unknown> {
+  write({ map }: Member): Promise<unknown> {
     return this.net.settle(Promise.all(KEYS.map((key) => map.set(key, key))))
   }
 
@@ -74,7 +74,7 @@ class Servers {
 
 async function filled(size: number | 'one host', count = size === 'one host' ? 1 : size, seed = 1): Promise<Servers> {
   const servers = new Servers(size, seed)
-  await servers.fill(await servers.start([...Array(count).keys()]))
+  await servers.write(await servers.start([...Array(count).keys()]))
   return servers
 }
 
@@ -148,7 +148,7 @@ describe('a map with a data directory', () => {
       await net.advance(20)
     }
     const unconfirmed = (await net.settle(Promise.all(leaves))).flatMap((result) => result.unconfirmed)
-    expect(unconfirmed).toMatchObject(Array(2).fill({ reason: 'timeout', isOnDisk: true }))
+    expect(unconfirmed).toMatchObject(leaves.map(() => ({ reason: 'timeout', isOnDisk: true })))
     expect([await servers.keys(servers.at(0)), servers.losses]).toEqual([KEYS, 0])
   })
 
@@ -171,7 +171,7 @@ describe('a map with a data directory', () => {
       await net.settle(map.close())
       map = node.shardedMap('m')
       await net.settle(map.ready())
-      if (i < 12) await servers.fill({ ...servers.at(0), map }).then(() => net.settle(map.clear()))
+      if (i < 12) await servers.write({ ...servers.at(0), map }).then(() => net.settle(map.clear()))
       if (i === 12) await net.fastForward(2 * HOUR_MS).then(() => net.advance(2000)) // until the tombstones are gone
     }
     expect(await servers.keys(await servers.start([1]))).toEqual([])
@@ -268,7 +268,7 @@ describe('a disk', () => {
       await net.settle(store.set('id', { user: 'asha' }))
       const repair = servers.disk(size - 1)[fault]()
       expect(await servers.codeOf(map.set('new', 'x'.repeat(1000), { timeoutMs: 1000 }))).toBe('ERR_TIMEOUT')
-      expect(await Promise.all([servers.codeOf(map.delete('key-0'))])).toEqual(['ERR_FILE'])
+      expect(await servers.codeOf(map.delete('key-0'))).toBe('ERR_FILE')
       expect(await servers.keys(servers.at(0))).toEqual(KEYS)
       expect(await net.settle(store.get('id'))).toMatchObject({ user: 'asha' })
       if (fault === 'fail') expect(await servers.codeOf(store.destroy('id'))).toBe('ERR_TIMEOUT')

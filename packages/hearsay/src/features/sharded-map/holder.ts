@@ -186,8 +186,8 @@ export class Holder extends BaseRing<ShardedMapEvents> {
   }
 
   protected override readyCheck(): ReadyCheck {
-    const { catchUp, describeWait } = super.readyCheck()
-    return { catchUp: (signal) => Promise.all([this.#opening, catchUp(signal)]), describeWait }
+    const check = super.readyCheck()
+    return { ...check, catchUp: (signal) => Promise.all([this.#opening, check.catchUp(signal)]) }
   }
 
   /** A map without owners has no backups, so its copies are never settled. */

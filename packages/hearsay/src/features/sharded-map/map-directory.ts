@@ -118,7 +118,8 @@ export class MapDirectory implements Directory {
       if (code !== 'ERR_CORRUPT' && !(error instanceof DecodeError)) throw error
       const target = `${path}.damaged-${Math.floor(host.wallClock())}`
       await host.files.rename(path, target).catch(() => {}) // another process may have been faster
-      return void this.#warn(`it goes on without a damaged copy, which is now ${target}`, error)
+      this.#warn(`it goes on without a damaged copy, which is now ${target}`, error)
+      return undefined
     }
   }
 

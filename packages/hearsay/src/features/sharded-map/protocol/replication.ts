@@ -547,15 +547,15 @@ export class Replication implements ReplicatedShards {
     const isColdStart = !history.isUnbrokenIn(view)
     const away = yield* outages.findAwaited()
     const isExpected = isColdStart ? history.lacksOwner(present) : away.some((one) => !history.hasCollected(one.view))
-    while (isColdStart || away.length > 0) {
+    for (let isDone = !isColdStart && away.length === 0; !isDone; ) {
       const since = (this.#waitingSince ??= this.#owner.elapsed())
       let isBusy = this.#disk === undefined ? false : undefined
       this.#disk?.directory.search(present, (result) => ((isBusy = result), this.#wake()))
       yield* until(() => isBusy !== undefined)
       const hasTime = isExpected && this.#owner.elapsed() < since + this.#owner.graceMs
-      if (!hasTime && !(isColdStart && isBusy)) break
       const retryAt = this.#ticks + SEARCH_TICKS.waiting
-      yield* until(() => this.#ticks >= retryAt)
+      isDone = !hasTime && !(isColdStart && isBusy)
+      if (!isDone) yield* until(() => this.#ticks >= retryAt)
     }
     this.#waitingSince = undefined
     // New members do not know whether a server that is still stopped has a copy.
