@@ -86,7 +86,7 @@ describe('another OS user', () => {
   it.for([undefined, join(shared, 'private')])('cannot join a node without settings (%#)', async (dataDir) => {
     await using node = await createNode({ dataDir })
     await node.ready()
-    const library = new URL('../../packages/hearsay/dist/index.js', import.meta.url)
+    const library = import.meta.resolve('hearsay')
     const code = `const node = await (await import('${library}')).createNode({ bind: '127.0.0.1:0' })
       console.log(JSON.stringify(await node.join('${node.address}')))
       await node.close()`

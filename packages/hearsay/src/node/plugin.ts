@@ -26,7 +26,7 @@ import type { ClosingHandles, Drain } from './leave.ts'
 import type { SerfLayer, SwimLayer } from './membership-layers.ts'
 import type { NodeSettings } from './settings.ts'
 import type { ClusterId } from './startup/cluster-id.ts'
-import type { StartGate } from './startup/seeds.ts'
+import type { StartGate } from './startup/start-gate.ts'
 import type { Trust } from './trust.ts'
 
 /**

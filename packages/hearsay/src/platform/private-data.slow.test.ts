@@ -132,7 +132,7 @@ describe('the nodes of a data directory', () => {
   })
 })
 
-describe.skipIf(process.platform === 'win32')('a data directory', () => {
+describe('a data directory', () => {
   // regression: planted-file-becomes-a-session
   it.for([0o770, 0o707, 0o1777])('is refused if other users can write to it (%#)', async (mode) => {
     mkdirSync(dataDir)

@@ -85,13 +85,14 @@ async function shareWithWorkers(key: string): Promise<string> {
 function workerKey(initial: string): Plugin {
   return {
     name: 'worker-key',
-    setup({ host, keyring, hook }) {
+    setup(context) {
+      const { host, keyring } = context
       const check = async (known: string): Promise<void> => {
         const key = await shareWithWorkers(known)
         if (key !== known) keyring?.replace([parseKey(key)])
         host.schedule(CHECK_MS, () => void check(key))
       }
-      hook('start', () => check(initial))
+      context.hook('start', () => check(initial))
       return {}
     },
   }

@@ -6,7 +6,7 @@ import { dataDirectory } from './data-directory.ts'
 
 const opener: Plugin<{ openData(): Promise<void> }> = {
   name: 'opener',
-  setup: ({ use }) => ({ openData: use(dataDirectory).open }),
+  setup: (context) => ({ openData: () => context.use(dataDirectory).open() }),
 }
 const keyOf = (byte: number): Uint8Array => new Uint8Array(16).fill(byte)
 const foreign = { code: 'ERR_FOREIGN_CLUSTER', message: expect.stringContaining('"rm /data/cluster.json"') }

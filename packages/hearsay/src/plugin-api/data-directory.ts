@@ -2,7 +2,7 @@ import { errorMessage, HearsayError, parseAddress } from 'hearsay-common'
 import { isDiskFailure } from 'hearsay-common/io'
 import type { ClosableStorage } from '../host/host.ts'
 import type { Plugin } from '../node/plugin.ts'
-import type { StartGate } from '../node/startup/seeds.ts'
+import type { StartGate } from '../node/startup/start-gate.ts'
 import type { Finding } from '../transport/ports.ts'
 import type { Context } from './context.ts'
 import { diskMonitor } from './disk-monitor.ts'
@@ -40,7 +40,7 @@ export const dataDirectory: Plugin<{ open(): Promise<void> }> = {
       if (keys.length > 0 && !keys.some((key) => stamp.keys.includes(key)))
         throw foreignFolderError(folder, 'a cluster with another key')
     }
-    const admitted = context.joined.then(async () => {
+    const admit = async (): Promise<void> => {
       context.assertOpen()
       check() // another process may have claimed the directory while this one was waiting
       const { id = 0, seeds = [], members = [] } = readStamp(context, folder) ?? {}
@@ -49,7 +49,8 @@ export const dataDirectory: Plugin<{ open(): Promise<void> }> = {
       clusterId.merge(id)
       // Two containers can have the same port, but not the same slot.
       await (stamping = stampFolder(context, folder, undefined, { ...fileWriter(context), port: registry.slot }))
-    })
+    }
+    const admitted = context.joined.then(admit)
     admitted.catch(({ code, message }: HearsayError) => node.isClosed || context.warn({ code, message }))
     context.membership.setStartGate(registry)
     context.hook('start', check)

@@ -14,6 +14,7 @@ import type { Mounted } from '../plugin.ts'
 import { DEFAULT_PORT, type NodeSettings } from '../settings.ts'
 import type { ClusterId } from './cluster-id.ts'
 import { graceOf, MAX_ADDRESSES, type Outcome, Startup, type StartupEnv } from './protocol/startup.ts'
+import type { StartGate } from './start-gate.ts'
 
 /** A lookup that takes longer than this causes a warning, but is not canceled. */
 const SLOW_LOOKUP_MS = 5000
@@ -40,14 +41,6 @@ export interface SeedsContext {
   readonly hasOldKeys: () => boolean
   readonly isLeaving: () => boolean
   readonly warn: (warning: NodeWarning) => void
-}
-
-/** Delays a node's start-up. Until it has passed the gate, the node neither tries its seeds nor starts a cluster. */
-export interface StartGate {
-  /** Why the node cannot pass. */
-  readonly finding: Finding | undefined
-  /** Never rejects. See `NodeHost.isAddressNew` for the result. */
-  pass(): Promise<{ readonly isAddressNew: boolean }>
 }
 
 /** Does the I/O of a node's {@link Startup}, and describes its state. */
