@@ -11,8 +11,11 @@ import { fileWriter, readJson, writeSecretJson } from './json-file.ts'
 
 /** The version of the directory's layout. */
 const VERSION = 1
-/** The delay between two attempts to register doubles up to `maxMs`. A process that is exiting causes no warning. */
-const RETRY = { minMs: 10, maxMs: 500, joinTimeoutMs: 1000, warnAfterMs: 2000 } as const
+/**
+ * The delay between two attempts to register doubles up to `maxMs`. A problem causes a warning only after `warnAfter`
+ * attempts in a row, because other processes may just be starting or exiting.
+ */
+const RETRY = { minMs: 10, maxMs: 500, joinTimeoutMs: 1000, warnAfter: 10 } as const
 const JOIN_ADVICE =
   'give all processes the same key and label, and different names; in containers, set bind to 0.0.0.0 (HEARSAY_BIND=0.0.0.0), and connect them to one network'
 
@@ -110,7 +113,7 @@ class ProcessRegistry implements StartGate {
   /** Rejects only if the disk is full or failing. */
   async #enter(): Promise<void> {
     const { host, node, warn } = this.#context
-    const warnAt = host.now() + RETRY.warnAfterMs
+    let failures = 0
     for (let delayMs: number = RETRY.minMs; !node.isClosed; delayMs = Math.min(2 * delayMs, RETRY.maxMs)) {
       try {
         await host.files.createFolder(this.#folder)
@@ -124,7 +127,8 @@ class ProcessRegistry implements StartGate {
         this.finding = { code: 'ERR_FILE', message: errorMessage(error), advice }
       }
       const { finding } = this
-      if (finding && host.now() >= warnAt)
+      failures = finding === undefined ? 0 : failures + 1
+      if (finding !== undefined && failures >= RETRY.warnAfter)
         warn({ code: finding.code, message: `${finding.message}; ${finding.advice}` })
       await new Promise<void>((resolve) => host.schedule(delayMs + (host.random() % delayMs), resolve))
     }
@@ -143,7 +147,8 @@ class ProcessRegistry implements StartGate {
   async #register(): Promise<boolean> {
     const { host, node } = this.#context
     const turn = await this.#tryLock('registration')
-    if (turn === undefined) throw new HearsayError('ERR_BUSY', `another process is registering in ${this.#folder}`)
+    if (turn === undefined)
+      throw new HearsayError('ERR_BUSY', `another process has not finished registering in ${this.#folder}`)
     try {
       if (!this.#mayRegister(await this.#others())) return false
       while ((this.#lock ??= await this.#tryLock(this.slot)) === undefined) this.slot++
