@@ -2,7 +2,7 @@ import { errorMessage, HearsayError, parseAddress } from 'hearsay-common'
 import { isDiskFailure } from 'hearsay-common/io'
 import type { ClosableStorage } from '../host/host.ts'
 import type { Plugin } from '../node/plugin.ts'
-import type { StartGate } from '../node/startup/seeds.ts'
+import type { StartGate } from '../node/startup/start-gate.ts'
 import type { Finding } from '../transport/ports.ts'
 import type { Context } from './context.ts'
 import { diskMonitor } from './disk-monitor.ts'
@@ -11,8 +11,11 @@ import { fileWriter, readJson, writeSecretJson } from './json-file.ts'
 
 /** The version of the directory's layout. */
 const VERSION = 1
-/** The delay between two attempts to register doubles up to `maxMs`. A process that is exiting causes no warning. */
-const RETRY = { minMs: 10, maxMs: 500, joinTimeoutMs: 1000, warnAfterMs: 2000 } as const
+/**
+ * The delay between two attempts to register doubles up to `maxMs`. A problem causes a warning only after `warnAfter`
+ * attempts in a row, because other processes may just be starting or exiting.
+ */
+const RETRY = { minMs: 10, maxMs: 500, joinTimeoutMs: 1000, warnAfter: 10 } as const
 const JOIN_ADVICE =
   'give all processes the same key and label, and different names; in containers, set bind to 0.0.0.0 (HEARSAY_BIND=0.0.0.0), and connect them to one network'
 
@@ -40,7 +43,7 @@ export const dataDirectory: Plugin<{ open(): Promise<void> }> = {
       if (keys.length > 0 && !keys.some((key) => stamp.keys.includes(key)))
         throw foreignFolderError(folder, 'a cluster with another key')
     }
-    const admitted = context.joined.then(async () => {
+    const admit = async (): Promise<void> => {
       context.assertOpen()
       check() // another process may have claimed the directory while this one was waiting
       const { id = 0, seeds = [], members = [] } = readStamp(context, folder) ?? {}
@@ -49,7 +52,8 @@ export const dataDirectory: Plugin<{ open(): Promise<void> }> = {
       clusterId.merge(id)
       // Two containers can have the same port, but not the same slot.
       await (stamping = stampFolder(context, folder, undefined, { ...fileWriter(context), port: registry.slot }))
-    })
+    }
+    const admitted = context.joined.then(admit)
     admitted.catch(({ code, message }: HearsayError) => node.isClosed || context.warn({ code, message }))
     context.membership.setStartGate(registry)
     context.hook('start', check)
@@ -109,7 +113,7 @@ class ProcessRegistry implements StartGate {
   /** Rejects only if the disk is full or failing. */
   async #enter(): Promise<void> {
     const { host, node, warn } = this.#context
-    const warnAt = host.now() + RETRY.warnAfterMs
+    let failures = 0
     for (let delayMs: number = RETRY.minMs; !node.isClosed; delayMs = Math.min(2 * delayMs, RETRY.maxMs)) {
       try {
         await host.files.createFolder(this.#folder)
@@ -123,7 +127,8 @@ class ProcessRegistry implements StartGate {
         this.finding = { code: 'ERR_FILE', message: errorMessage(error), advice }
       }
       const { finding } = this
-      if (finding && host.now() >= warnAt)
+      failures = finding === undefined ? 0 : failures + 1
+      if (finding !== undefined && failures >= RETRY.warnAfter)
         warn({ code: finding.code, message: `${finding.message}; ${finding.advice}` })
       await new Promise<void>((resolve) => host.schedule(delayMs + (host.random() % delayMs), resolve))
     }
@@ -142,7 +147,8 @@ class ProcessRegistry implements StartGate {
   async #register(): Promise<boolean> {
     const { host, node } = this.#context
     const turn = await this.#tryLock('registration')
-    if (turn === undefined) throw new HearsayError('ERR_BUSY', `another process is registering in ${this.#folder}`)
+    if (turn === undefined)
+      throw new HearsayError('ERR_BUSY', `another process has not finished registering in ${this.#folder}`)
     try {
       if (!this.#mayRegister(await this.#others())) return false
       while ((this.#lock ??= await this.#tryLock(this.slot)) === undefined) this.slot++
