@@ -18,7 +18,7 @@ export class TestProcess {
   constructor(
     command: string,
     args: readonly string[],
-    env: Readonly<Record<string, string>> = {},
+    env: Readonly<Record<string, string | undefined>> = {},
     onLine?: (line: string) => void,
   ) {
     this.child = tracked(spawn(command, args, { stdio: ['ignore', 'pipe', 'pipe'], env: { ...process.env, ...env } }))

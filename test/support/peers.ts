@@ -251,3 +251,6 @@ function isExecutable(path: string): boolean {
 
 /** The version of PM2 that the checks install from npm. */
 export const PM2 = 'pm2@7.0.4'
+
+/** The version of nodemon that the check `single-server` installs from npm. */
+export const NODEMON = 'nodemon@3.1.14'

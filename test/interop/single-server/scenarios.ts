@@ -1,251 +1,279 @@
-import { appendFileSync, existsSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs'
+import { readdirSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
-import { pathToFileURL } from 'node:url'
-import { TestProcess } from '../../support/child-process.ts'
-import { freePorts } from '../../support/free-ports.ts'
-import { builtScript } from '../../support/project.ts'
+import { freePort, freePorts } from '../../support/free-ports.ts'
 import { runProgram } from '../../support/run-program.ts'
 import { waitUntil } from '../../support/wait-until.ts'
-import type { Report } from '../../verify/check.ts'
+import { call, saveEntry, untilAnswer, writeEntry } from './client.ts'
+import { Containers } from './containers.ts'
+import type { Deployment, Launch, Server } from './deployment.ts'
 
-const USERS = 50
-const SCRIPT = builtScript('test/interop/single-server/server-process.js')
+const HOUR_MS = 3_600_000
+/** The only setting of a container, besides the data directory. */
+const CONTAINER = { HEARSAY_BIND: '0.0.0.0:7946' }
 
-interface Answer {
-  readonly user?: string | null
-  readonly pid?: number
-  readonly members?: number
-  readonly cookie: string
+/** The size of the scenarios, and the programs that they need. */
+export interface Plan {
+  /** How often a scenario repeats its stop. */
+  readonly rounds: number
+  /** The number of sessions besides those of the browsers. A multiple of ten. */
+  readonly sessions: number
+  readonly pm2Sessions: number
+  /** The moments at which the processes of a crash loop fail, as values of `FAIL_AT`. */
+  readonly crashes: readonly string[]
+  /** Resolves with the path of an installed program. */
+  program(name: 'pm2' | 'nodemon'): Promise<string>
 }
 
-async function call(port: number, request: string, cookie = ''): Promise<Answer> {
-  const [method, path] = request.split(' ') as [string, string]
-  const options = { method, headers: { cookie, connection: 'close' }, signal: AbortSignal.timeout(90_000) }
-  const response = await fetch(`http://127.0.0.1:${port}${path}`, options)
-  if (!response.ok) throw new Error(`${request}: ${response.status} ${await response.text()}`)
-  return { ...((await response.json()) as object), cookie: response.headers.get('set-cookie')?.split(';')[0] ?? '' }
+type Scenario = (app: Deployment, plan: Plan) => Promise<void>
+
+async function pm2(app: Deployment, plan: Plan): Promise<void> {
+  const program = await plan.program('pm2')
+  const address = await freePort()
+  const env = { ...app.environment(address), PM2_HOME: join(app.folder, 'pm2') }
+  const run = async (...args: string[]): Promise<void> => {
+    const { code, stderr } = await runProgram(program, args, { cwd: app.folder, env, timeoutMs: 120_000 })
+    if (code !== 0) throw new Error(`pm2 ${args[0]} failed: ${stderr}`)
+  }
+  const untilThreeWorkers = (): Promise<unknown> => {
+    const pids = new Set<number | undefined>()
+    return untilAnswer(address, 'GET /members', ({ pid, members }) => members === 3 && pids.add(pid).size === 3)
+  }
+  try {
+    await run('start', writeEntry(app.folder), '--name', 'shop', '-i', '3')
+    await untilThreeWorkers()
+    await app.users.populate(address, plan.pm2Sessions)
+    for (const commands of [['reload'], ['restart'], ['stop', 'start']].slice(0, plan.rounds)) {
+      await app.users.during([address], async () => {
+        for (const command of commands) await run(command, 'shop')
+        await untilThreeWorkers()
+      })
+      await app.verify({ address }, `after pm2 ${commands.join(' and ')}`)
+    }
+  } finally {
+    await run('kill')
+  }
 }
 
-/** Repeats a request until some process answers as wanted. */
-async function untilAnswer(port: number, request: string, isWanted: (answer: Answer) => boolean, cookie = '') {
-  for (const deadline = Date.now() + 90_000; Date.now() < deadline; await sleep(5)) {
-    const answer = await call(port, request, cookie).catch(() => undefined)
-    if (answer !== undefined && isWanted(answer)) return answer
+/** Returns a scenario that ends the only process while it is busy with writes, and then starts the next one. */
+function restarts(stop: (app: Deployment, server: Server, round: number) => Promise<void>, launch?: Launch): Scenario {
+  return async (app, { rounds, sessions }) => {
+    let server = await app.start(launch)
+    await app.users.populate(server.address, sessions)
+    for (let round = 0; round < rounds; round++) {
+      await app.users.during([server.address], () => stop(app, server, round), 0)
+      server = await app.start(launch)
+      await app.verify(server, `after restart ${round + 1}`)
+    }
+    for (const name of ['', ...readdirSync(app.dataDir, { recursive: true, encoding: 'utf8' })]) {
+      const mode = statSync(join(app.dataDir, name), { throwIfNoEntry: false })?.mode ?? 0
+      app.expect((mode & 0o077) === 0, `.data/${name} has the mode ${mode.toString(8)}`)
+    }
   }
-  throw new Error(`no wanted answer to ${request} on port ${port}`)
 }
 
-const untilReady = (port: number, members = 1) =>
-  untilAnswer(port, 'GET /ready', (answer) => answer.members === members)
-
-/** The users of one application, and the processes that it has had. */
-export class Scenario {
-  readonly #name: string
-  readonly #folder: string
-  readonly #report: Report
-  readonly #cookies: string[] = []
-  readonly #loggedOut = new Set<number>()
-  readonly #processes: TestProcess[] = []
-
-  constructor(name: string, root: string, report: Report) {
-    this.#name = name
-    this.#folder = join(root, name.replaceAll(/\W+/g, '-'))
-    this.#report = report
-    mkdirSync(this.#folder)
-    report.progress(name)
+/** Returns a scenario in which a watcher restarts the application after each save. */
+function watched(command: (entry: string, plan: Plan) => Promise<string[]> | string[]): Scenario {
+  return async (app, plan) => {
+    const entry = writeEntry(app.folder)
+    const watcher = await app.start({ command: [process.execPath, ...(await command(entry, plan))] })
+    await app.users.populate(watcher.address, plan.sessions)
+    for (let round = 1; round <= plan.rounds; round++) {
+      await app.users.during([watcher.address], () => saveEntry(entry, watcher.address, app.users.cookie))
+      await app.verify(watcher, `after save ${round}`)
+    }
+    const output = watcher.output.replaceAll(app.folder, '')
+    app.expect(!/hearsay|ERR_/i.test(output), `the application has printed ${output}`)
   }
+}
 
-  async [Symbol.asyncDispose](): Promise<void> {
-    for (const child of this.#processes) child.signal('SIGTERM') // `node --watch` passes it on
-    await Promise.race([Promise.all(this.#processes.map(({ exited }) => exited)), sleep(10_000, 0, { ref: false })])
-    await Promise.all(this.#processes.map((child) => child.kill()))
+/** Starts each process before the previous one stops. Every second one is killed. */
+async function overlap(
+  app: Deployment,
+  { rounds, sessions }: Plan,
+  start: () => Promise<Server>,
+  stop: (server: Server, signal: NodeJS.Signals) => Promise<void>,
+): Promise<void> {
+  let old = await (await start()).untilReady()
+  await app.users.populate(old.address, sessions)
+  for (let round = 1; round <= rounds; round++) {
+    const next = await start()
+    await app.users.during([old.address], () => next.untilReady())
+    await app.verify(next, `in the new process, during overlap ${round}`)
+    await app.users.during([old.address, next.address], async () => {})
+    await app.verify(old, `in the old process, during overlap ${round}`)
+    await app.users.during([next.address], () => stop(old, round % 2 === 0 ? 'SIGKILL' : 'SIGTERM'))
+    await app.verify(next, `after overlap ${round}`)
+    old = next
   }
+}
 
-  /** Resolves with the median time from a save to the first answer, in milliseconds. */
-  async watch(saves: number, env: Record<string, string> = {}): Promise<number> {
-    const [port] = (await freePorts(1)) as [number]
-    const entry = this.#writeEntry('app')
-    const watcher = this.#spawn(port, env, 'data', ['--watch', entry])
-    let { pid } = await untilAnswer(port, 'GET /user', () => true)
-    const times: number[] = []
-    await this.#logIn(port)
-    for (let i = 0; i < saves; i++) {
-      await this.#logOut(port, i)
-      await sleep(500) // the watcher ignores a change just after a start
-      const savedAt = performance.now()
-      const old = pid
-      appendFileSync(entry, '\n')
-      ;({ pid } = await untilAnswer(port, 'GET /user', (answer) => answer.pid !== old, this.#cookies.at(-1)))
-      times.push(performance.now() - savedAt)
-      await this.#verify(port, `after save ${i + 1}`)
-    }
-    this.#expect(!/hearsay/i.test(watcher.output.replaceAll(this.#folder, '')), `it has printed ${watcher.output}`)
-    return times.sort((a, b) => a - b)[times.length >> 1] as number
-  }
-
-  /** Resolves with how long a stop and a load take with further sessions, in milliseconds. */
-  async restart(sessions: number): Promise<{ stopMs: number; loadMs: number }> {
-    const [port] = (await freePorts(1)) as [number]
-    const start = async (): Promise<[TestProcess, number]> => {
-      const child = this.#spawn(port)
-      await untilAnswer(port, 'GET /user', () => true) // without a cookie, it needs no session
-      const listeningAt = performance.now()
-      await untilAnswer(port, 'GET /user', () => true, this.#cookies.at(-1))
-      return [child, performance.now() - listeningAt]
-    }
-    const [first] = await start()
-    await this.#logIn(port)
-    await this.#logOut(port, 0)
-    await call(port, `POST /fill/${sessions}`)
-    const stoppedAt = performance.now()
-    await this.#stop(first, 'SIGINT')
-    const stopMs = performance.now() - stoppedAt
-    for (const name of this.#files()) {
-      const { mode } = statSync(join(this.#folder, 'data', name))
-      this.#expect((mode & 0o077) === 0, `${name} has the mode ${mode.toString(8)}`)
-    }
-    const [, loadMs] = await start()
-    await this.#verify(port, 'after a restart')
-    return { stopMs, loadMs }
-  }
-
-  /** Kills the process at several moments of saving and of loading. Resolves with the number of kills that left a file. */
-  async kill(delaysMs: readonly number[]): Promise<number> {
-    const [port] = (await freePorts(1)) as [number]
-    let child = this.#spawn(port)
-    let withFile = 0
-    const restart = async (when: string): Promise<void> => {
-      await child.kill()
-      withFile += Number(this.#files().length > 0)
-      child = this.#spawn(port)
-      await untilReady(port)
-      await this.#verify(port, when, false)
-    }
-    await untilReady(port)
-    for (const delayMs of delaysMs) {
-      for (const phase of ['saving', 'loading']) {
-        await this.#logIn(port)
-        await call(port, 'POST /fill/10000')
-        await this.#stop(child)
-        child = this.#spawn(port)
-        await untilReady(port)
-        await this.#logOut(port, this.#cookies.length - 1) // the file that has just been read had this session
-        const before = this.#files()
-        child.signal('SIGTERM')
-        while (this.#files().every((name) => before.includes(name)) && child.child.exitCode === null) await sleep(1)
-        if (phase === 'loading') {
-          await child.exited
-          child = this.#spawn(port)
-          await untilAnswer(port, 'GET /user', () => true)
-        }
-        await sleep(delayMs)
-        await restart(`after a kill ${delayMs} ms into ${phase}`)
-      }
-    }
-    return withFile
-  }
-
-  async pm2(program: string): Promise<void> {
-    const [port] = (await freePorts(1)) as [number]
-    const env = { PM2_HOME: join(this.#folder, 'pm2'), PORT: `${port}`, FOLDER: join(this.#folder, 'data') }
-    const pm2 = async (...args: string[]): Promise<void> => {
-      const { code, stderr } = await runProgram(program, args, { env: { ...process.env, ...env }, timeoutMs: 120_000 })
-      if (code !== 0) throw new Error(`pm2 ${args[0]} failed: ${stderr}`)
-    }
-    try {
-      await pm2('start', this.#writeEntry('app'), '--name', 'shop', '-i', '2', '--kill-timeout', '30000')
-      await untilReady(port, 2)
-      await this.#logIn(port)
-      for (const [user, commands] of [['restart'], ['stop', 'start'], ['reload']].entries()) {
-        await this.#logOut(port, user)
-        for (const command of commands) await pm2(command, 'shop')
-        await untilReady(port, 2)
-        await this.#verify(port, `after pm2 ${commands.join(' and ')}`)
-      }
-    } finally {
-      await pm2('kill')
-    }
-  }
-
-  /** Three servers stop together, and start one by one in each of some orders. */
-  async threeServers(orders: readonly (readonly number[])[]): Promise<void> {
-    const ports = await freePorts(6)
-    const portOf = (index: number): number => ports[index] as number
-    const addresses = ports.slice(3).map((port) => `127.0.0.1:${port}`)
-    const start = (index: number): TestProcess => {
-      const env = {
-        HEARSAY_NAME: `s${index}`,
-        HEARSAY_BIND: addresses[index] as string,
-        HEARSAY_JOIN: addresses.join(),
-      }
-      return this.#spawn(portOf(index), env, `data-${index}`)
-    }
-    let running = [0, 1, 2].map(start)
-    await Promise.all([0, 1, 2].map((index) => untilReady(portOf(index), 3)))
-    await this.#logIn(portOf(0))
-    for (const [round, order] of orders.entries()) {
-      await Promise.all(running.map((child) => this.#stop(child)))
-      running = []
-      for (const index of order) {
-        await untilReady(portOf(index), running.push(start(index)))
-        await this.#verify(portOf(index), `with ${running.length} of the servers ${order.join()}`, running.length === 3)
-        // Some of these sessions are in the file of a server that is still away.
-        for (let i = 0; i < 2; i++) await this.#logOut(portOf(index), 6 * round + 2 * running.length - i - 1)
-      }
-    }
-  }
-
-  #writeEntry(name: string): string {
-    const path = join(this.#folder, `${name}.mjs`)
-    writeFileSync(path, `import ${JSON.stringify(pathToFileURL(SCRIPT))}\n`)
-    return path
-  }
-
-  #spawn(port: number, env: Record<string, string> = {}, folder = 'data', args = [SCRIPT]): TestProcess {
-    const child = new TestProcess(process.execPath, args, {
-      PORT: `${port}`,
-      FOLDER: join(this.#folder, folder),
-      ...env,
+async function secondProcess(app: Deployment, { rounds, sessions }: Plan): Promise<void> {
+  let [web, worker] = await Promise.all([app.start(), app.start()]) // both find the directory empty
+  await app.users.populate(web.address, sessions)
+  await app.verify(worker, 'in the worker')
+  for (let round = 1; round <= rounds; round++) {
+    await app.users.during([worker.address], async () => {
+      await app.stopCleanly(web)
+      web = await app.start()
     })
-    this.#processes.push(child)
-    return child
+    await app.verify(web, `after restart ${round} beside the worker`)
   }
+}
 
-  async #stop(child: TestProcess, signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
-    child.signal(signal)
-    await waitUntil('the server has exited', () => child.child.exitCode !== null)
-    await child.closed
-    this.#expect(
-      child.child.exitCode === 0 && child.output === '',
-      `exit code ${child.child.exitCode}: ${child.output}`,
-    )
+async function cronJob(app: Deployment, { rounds, sessions }: Plan): Promise<void> {
+  const runJob = async (when: string, WEIGHT = '1'): Promise<void> => {
+    const job = await app.start({ env: { WEIGHT } })
+    await app.verify(job, `in a job ${when}`)
+    await app.users.logOut(job.address)
+    await app.users.logIn(job.address)
+    await call(job.address, 'POST /exit')
+    await job.untilEnded()
   }
+  const web = await app.start()
+  await app.users.populate(web.address, sessions)
+  for (const weight of ['1', '0'].slice(0, rounds)) {
+    await runJob(`of weight ${weight} beside the server`, weight)
+    await app.verify(web, `after a job of weight ${weight}`)
+  }
+  await web.stop('SIGTERM')
+  await runJob('while the server is stopped')
+  await app.verify(await app.start(), 'after a job that ran alone')
+}
 
-  #files(): string[] {
-    const folder = join(this.#folder, 'data')
-    return existsSync(folder) ? readdirSync(folder) : []
-  }
+/** Returns the launches of three servers, each with its own data directory. */
+async function threeServers(app: Deployment): Promise<Launch[]> {
+  const seeds = (await freePorts(3)).map((port) => `127.0.0.1:${port}`)
+  const shared = { HEARSAY_JOIN: seeds.join(), HEARSAY_KEY: Buffer.alloc(32, 1).toString('base64') }
+  return seeds.map((seed, i) => ({
+    env: { ...shared, HEARSAY_NAME: `s${i}`, HEARSAY_BIND: seed, HEARSAY_DATA_DIR: `${app.dataDir}-${i}` },
+  }))
+}
 
-  async #logIn(port: number): Promise<void> {
-    for (let i = 0; i < USERS; i++)
-      this.#cookies.push((await call(port, `POST /login/u${this.#cookies.length}`)).cookie)
-  }
+async function startTogether(app: Deployment, launches: readonly Launch[]): Promise<[Server, ...Server[]]> {
+  const servers = await Promise.all(launches.map((launch) => app.start(launch)))
+  for (const { address } of servers)
+    await untilAnswer(address, 'GET /members', ({ members }) => members === servers.length)
+  return servers as [Server, ...Server[]]
+}
 
-  async #logOut(port: number, user: number): Promise<void> {
-    await call(port, 'POST /logout', this.#cookies[user])
-    this.#loggedOut.add(user)
+/** Returns a scenario in which a release exits on every server as soon as it has its sessions. */
+function rollback(launchesOf: (app: Deployment) => Promise<Launch[]> | Launch[]): Scenario {
+  return async (app, { sessions }) => {
+    const launches = await launchesOf(app)
+    const servers = await startTogether(app, launches)
+    await app.users.populate(servers[0].address, sessions)
+    await Promise.all(servers.map((server) => app.stopCleanly(server)))
+    const failing = await Promise.all(launches.map(({ env }) => app.spawn({ env: { ...env, FAIL_AT: 'ready' } })))
+    await Promise.all(failing.map((server) => server.untilEnded()))
+    await app.verify((await startTogether(app, launches))[0], 'after the rollback')
   }
+}
 
-  async #verify(port: number, when: string, expectsAll = true): Promise<void> {
-    const answers = await Promise.all(this.#cookies.map((cookie) => call(port, 'GET /user', cookie)))
-    const undone = answers.filter(({ user }, i) => user !== null && this.#loggedOut.has(i))
-    const lost = answers.filter(({ user }, i) => user !== `u${i}` && !this.#loggedOut.has(i))
-    this.#expect(undone.length === 0, `${undone.length} logouts were undone ${when}`)
-    this.#expect(lost.length === 0 || !expectsAll, `${lost.length} sessions were lost ${when}`)
+/** Three servers stop together, and start one by one. Until the last one is back, that is a partition. */
+async function staggeredStart(app: Deployment, { rounds, sessions }: Plan): Promise<void> {
+  const launches = await threeServers(app)
+  let servers: Server[] = await startTogether(app, launches)
+  await app.users.populate((servers[0] as Server).address, sessions)
+  for (const [round, order] of ['201', '120'].slice(0, rounds).entries()) {
+    await Promise.all(servers.map((server) => (round === 0 ? app.stopCleanly(server) : server.stop('SIGKILL'))))
+    servers = []
+    const { missed } = app.users
+    for (const index of order) {
+      const server = await app.start(launches[Number(index)])
+      servers.push(server)
+      await app.users.logIn(server.address)
+      await app.users.logOut(server.address)
+    }
+    app.users.missed = missed // a side of a partition may have no copy of a session
+    const last = servers[2] as Server
+    const hasMerged = (): Promise<boolean> => app.users.count(last.address).then((it) => it.lost + it.undone === 0)
+    await waitUntil('the sides have merged', hasMerged, { timeoutMs: 60_000, everyMs: 500 }).catch(() => {})
+    await app.verify(last, `after a start in the order ${order}`)
   }
+}
 
-  #expect(condition: boolean, problem: string): void {
-    this.#report.expect(condition, `${this.#name}: ${problem}`)
+async function crashLoop(app: Deployment, { sessions, crashes }: Plan): Promise<void> {
+  const first = await app.start()
+  await app.users.populate(first.address, sessions)
+  await first.stop('SIGTERM')
+  for (const [i, FAIL_AT] of crashes.entries()) {
+    const FAIL_WITH = (['kill', 'exit', 'throw'] as const)[i % 3] ?? 'kill'
+    await (await app.spawn({ env: { FAIL_AT, FAIL_WITH } })).untilEnded()
   }
+  await app.verify(await app.start(), `after ${crashes.length} crashes`)
+}
+
+async function longStop(app: Deployment, { sessions }: Plan): Promise<void> {
+  const server = await app.start()
+  await app.users.populate(server.address, sessions)
+  for (let i = 0; i < 5; i++) {
+    const expiring = await app.users.logIn(server.address, HOUR_MS)
+    expiring.state = 'out'
+    await app.users.logIn(server.address, 3 * HOUR_MS)
+  }
+  await app.stopCleanly(server)
+  const later = await app.start({ env: { CLOCK_SHIFT_MS: `${2 * HOUR_MS}` } })
+  await app.verify(later, 'two hours later, where an expired session counts as a logout')
+}
+
+async function overlappingContainers(app: Deployment, plan: Plan): Promise<void> {
+  await using containers = new Containers(app)
+  const start = (): Promise<Server> => containers.run({ env: CONTAINER })
+  await overlap(app, plan, start, (server, signal) => containers.stop(server, signal))
+}
+
+/** npm's shell does not pass SIGTERM on, so the application is killed with its container. */
+async function npmStart(app: Deployment, { rounds, sessions }: Plan): Promise<void> {
+  await using containers = new Containers(app)
+  const scripts = { start: `node ${JSON.stringify(writeEntry(app.folder))}` }
+  writeFileSync(join(app.folder, 'package.json'), JSON.stringify({ scripts }))
+  const command = ['npm', 'start', '--prefix', app.folder, '--no-update-notifier']
+  let server = await (await containers.run({ command })).untilReady()
+  await app.users.populate(server.address, sessions)
+  for (let round = 1; round <= rounds; round++) {
+    await app.users.during([server.address], () => containers.stop(server, 'SIGTERM', 1000))
+    server = await (await containers.run({ command })).untilReady()
+    await app.verify(server, `in container ${round + 1}`)
+  }
+}
+
+async function containersOnLoopback(app: Deployment, { sessions }: Plan): Promise<void> {
+  await using containers = new Containers(app)
+  const first = await (await containers.run()).untilReady()
+  await app.users.populate(first.address, sessions)
+  const second = await containers.run()
+  let stderr = ''
+  second.child.stderr?.on('data', (text: string) => (stderr += text))
+  const isDecided = async (): Promise<boolean> => /bind/i.test(stderr) || (await second.isReady())
+  await waitUntil('the second container names "bind"', isDecided, { everyMs: 50, seen: () => second.output })
+  await app.verify(first, 'in the first container')
+  app.expect(!(await second.isReady()), 'the second container is ready, although it cannot reach the first')
+}
+
+/** The scenarios that run on loopback, by name. The slowest come first. */
+export const SCENARIOS: Readonly<Record<string, Scenario>> = {
+  'PM2 with its defaults': pm2,
+  'three servers that start one by one': staggeredStart,
+  'a rollback of three servers': rollback(threeServers),
+  'a cron job': cronJob,
+  'an overlapping deploy': (app, plan) =>
+    overlap(app, plan, app.spawn.bind(app), (server, signal) =>
+      signal === 'SIGTERM' ? app.stopCleanly(server) : server.stop(signal),
+    ),
+  'a second process': secondProcess,
+  'a crash loop': crashLoop,
+  'a rollback': rollback(() => [{}]),
+  'a restart': restarts((app, server, round) => app.stopCleanly(server, round % 2 === 0 ? 'SIGINT' : 'SIGTERM')),
+  'a second SIGTERM handler': restarts((_app, server) => server.stop('SIGTERM'), { env: { OWN_HANDLER: 'true' } }),
+  'kill -9': restarts((_app, server) => server.stop('SIGKILL')),
+  'a stop of two hours': longStop,
+  'node --watch': watched((entry) => ['--watch', entry]),
+  nodemon: watched(async (entry, plan) => [await plan.program('nodemon'), '--cwd', join(entry, '..'), entry]),
+}
+
+/** The scenarios that need namespaces, by name. */
+export const CONTAINER_SCENARIOS: Readonly<Record<string, Scenario>> = {
+  'overlapping containers': overlappingContainers,
+  'npm start as process 1': npmStart,
+  'containers that bind to loopback': containersOnLoopback,
 }

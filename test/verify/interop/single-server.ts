@@ -1,46 +1,52 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { Scenario } from '../../interop/single-server/scenarios.ts'
+import { Deployment } from '../../interop/single-server/deployment.ts'
+import { CONTAINER_SCENARIOS, SCENARIOS } from '../../interop/single-server/scenarios.ts'
 import { Project } from '../../release/consumer/npm-project.ts'
-import { PeerServer } from '../../support/peer-server.ts'
-import { findPeer, missingPeer, PM2 } from '../../support/peers.ts'
+import { networkNamespacePrefix } from '../../support/network-namespace.ts'
+import { NODEMON, PM2 } from '../../support/peers.ts'
 import type { Check } from '../check.ts'
 
 const SIZES = {
-  small: { saves: 1, sessions: 1000, killsMs: [5], orders: ['201'] },
-  full: { saves: 7, sessions: 100_000, killsMs: [0, 10, 40, 150], orders: ['012', '201', '120'] },
+  small: { rounds: 1, sessions: 100, pm2Sessions: 1000, crashes: ['ready', '100'] },
+  full: {
+    rounds: 3,
+    sessions: 2000,
+    pm2Sessions: 30_000,
+    crashes: ['ready', 'ready', 'ready', '0', '25', '50', '75', '100', '150', '200', '300', '400', '600'],
+  },
 }
+/** How many scenarios run at once. */
+const LANES = 3
 
-/** Runs an Express application with a map that has a folder, on real processes. */
+/** Stops an Express application with a data directory in every usual way, and reads all of its sessions afterward. */
 export const check: Check = {
   name: 'single-server',
-  title: 'sessions survive node --watch, a restart, pm2 restart and a stop of three servers, and no logout is undone',
+  title: 'with a data directory, every session and every logout survives PM2, nodemon, crashes and overlapping deploys',
   smallTimeoutMs: 400_000,
   async run(size, report, signal) {
-    const { saves, sessions, killsMs, orders } = SIZES[size]
+    const hasNamespaces = networkNamespacePrefix().length > 0
+    if (!hasNamespaces) report.skip('cannot create network namespaces, so the scenarios with containers did not run')
     const root = mkdtempSync(join(tmpdir(), 'hearsay-single-'))
-    const run = async <T>(name: string, play: (scenario: Scenario) => Promise<T>): Promise<T> => {
-      await using scenario = new Scenario(name, root, report)
-      return await play(scenario)
+    const tools = new Project(join(root, 'tools'), process.execPath, report, signal)
+    let installed: Promise<unknown> | undefined
+    const program = async (name: string): Promise<string> => {
+      const flags = ['--prefer-offline', '--ignore-scripts', '--no-engine-strict']
+      await (installed ??= tools.run('npm', 'install', ...flags, PM2, NODEMON))
+      return join(tools.folder, 'node_modules/.bin', name)
+    }
+    const queue = Object.entries({ ...SCENARIOS, ...(hasNamespaces && CONTAINER_SCENARIOS) }).entries()
+    const runLane = async (): Promise<void> => {
+      for (const [i, [name, scenario]] of queue) {
+        if (signal.aborted) return report.expect(false, `${name}: aborted before it began`)
+        report.progress(name)
+        await using app = new Deployment(name, join(root, `${i}`), report)
+        await scenario(app, { ...SIZES[size], program }).catch((error: Error) => app.expect(false, `${error.stack}`))
+      }
     }
     try {
-      report.figure('from a save to the first answer', await run('watch', (it) => it.watch(saves)), 'ms')
-      const { stopMs, loadMs } = await run('restart', (it) => it.restart(sessions))
-      report.figure(`a stop with ${sessions} sessions`, stopMs, 'ms')
-      report.figure('from listening to the first session', loadMs, 'ms')
-      report.figure('kills that left a file', await run('kill -9', (it) => it.kill(killsMs)))
-      await run('three servers', (it) => it.threeServers(orders.map((order) => Array.from(order, Number))))
-      const project = new Project(join(root, 'tools'), process.execPath, report, signal)
-      await project.run('npm', 'install', '--prefer-offline', '--ignore-scripts', '--no-engine-strict', PM2)
-      await run('pm2', (it) => it.pm2(join(project.folder, 'node_modules/.bin/pm2')))
-      if (size === 'small') return
-      if (findPeer('redis-server') === undefined) return report.skip(missingPeer('redis-server'))
-      await using redis = await PeerServer.start('redis-server')
-      const withRedisMs = await run('watch with Redis', (it) =>
-        it.watch(saves, { REDIS_URL: `redis://${redis.address}` }),
-      )
-      report.figure('from a save to the first answer, with Redis', withRedisMs, 'ms')
+      await Promise.all(Array.from({ length: LANES }, runLane))
     } finally {
       rmSync(root, { recursive: true, force: true })
     }
