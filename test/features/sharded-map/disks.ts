@@ -21,6 +21,8 @@ const LAYOUTS = {
 const YEAR_MS = 365 * 86_400_000
 const ABSENCES_MS = [60 * SECOND, 7200 * SECOND, YEAR_MS]
 const RECOVERY_MS = 120 * SECOND
+/** Longer than the grace period, in which a starting cluster does not use its disks. */
+const QUIET_MS = 8 * SECOND
 /** More changes of a shard's owner than its version vector remembers. */
 const RESTARTS = 13
 
@@ -121,7 +123,7 @@ export async function runDisks(
   const anyMoment = (): Promise<unknown> => {
     let left = randomInt(random, pick([4, 12, 40], random))
     const reached = new Promise<void>((resolve) => (onStep = () => void (left-- === 0 && resolve())))
-    return Promise.race([reached, net.sleep(randomInt(random, 1000))])
+    return Promise.race([reached, net.sleep(QUIET_MS)])
   }
   /** Returns the workers that have ended. A power cut takes the whole host. */
   const stop = async (some: readonly Worker[]): Promise<Worker[]> => {
@@ -178,6 +180,7 @@ export async function runDisks(
     for (const { node } of running()) node?.bootstrap() // after a power cut, the seeds are silent
     await recover()
   }
+  /** The last two need several hosts. */
   const rounds: Readonly<Record<string, () => Promise<void>>> = {
     restart: () => disturb(restart),
     async 'full stop'() {
@@ -188,6 +191,14 @@ export async function runDisks(
       await disturb(() => startAll(first).then(() => (randomInt(random, 2) === 0 ? restart() : undefined)))
       await disturb(() => startAll(workers.filter((worker) => !first.includes(worker))))
     },
+    'crash loop': () =>
+      disturb(async () => {
+        for (let left = 4; left > 0; left--) {
+          await anyMoment()
+          for (const worker of running()) kill(worker)
+          await startAll(left > 1 && layout.length === 1 ? someOf(workers) : workers, 1)
+        }
+      }),
     async 'long absence'() {
       const { host } = pick(workers, random)
       const absent = layout.length === 1 ? someOf(workers).slice(1) : workers.filter((worker) => worker.host === host)
@@ -199,7 +210,6 @@ export async function runDisks(
       await disturb(() => startAll(absent))
     },
     async 'empty disk'() {
-      if (layout.length === 1) return
       const { host } = pick(workers, random)
       const others = randomInt(random, 2) === 0 ? [] : someOf(workers)
       const victims = workers.filter((worker) => worker.host === host || others.includes(worker))
@@ -211,7 +221,6 @@ export async function runDisks(
       })
     },
     async 'start without the others'() {
-      if (layout.length === 1) return
       const early = someOf([...layout.keys()])
       const first = workers.filter(({ host }) => early.includes(host))
       await disturb(async () => {
@@ -229,7 +238,7 @@ export async function runDisks(
     await disturb(() => startAll(workers, 1))
     startLoad()
     for (let left = 3; left > 0; left--) {
-      played.push(pick(['restart', ...Object.keys(rounds)], random))
+      played.push(pick(Object.keys(rounds).slice(0, layout.length === 1 ? 4 : undefined), random))
       await net.sleep(500)
       await rounds[played.at(-1) as string]?.()
     }

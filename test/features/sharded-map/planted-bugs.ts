@@ -19,7 +19,7 @@ export interface PlantedBug {
   plant(): () => void
   /** The number of members in the world `partitions`. Default: the world `kills`. */
   readonly size?: number
-  /** The world with data directories, in place of those. */
+  /** The world with data directories, in place of those. On one host, the map has no backups. */
   readonly disks?: 'one host' | 'hosts'
   readonly verdict?: RegExp
 }
@@ -114,7 +114,7 @@ export async function findPlantedBug(bug: PlantedBug): Promise<string | undefine
     for (let seed = 1; seed <= SEEDS; seed++) {
       const withoutQuorum = { ...MAP, requireQuorum: false }
       const [{ failure = '' }] = await (disks
-        ? runDisks(seed, { ...withoutQuorum, hasDisks: true }, disks)
+        ? runDisks(seed, { ...withoutQuorum, backups: Number(disks === 'hosts'), hasDisks: true }, disks)
         : size
           ? runPartitions(seed, MAP, size)
           : runKills(seed, withoutQuorum))
