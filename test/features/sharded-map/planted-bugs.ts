@@ -1,5 +1,5 @@
 import { ViewRecords } from '../../../packages/hearsay/src/features/partition/protocol/view-records.ts'
-import { Disk } from '../../../packages/hearsay/src/features/sharded-map/protocol/disk.ts'
+import { Disk, type StoredCopy } from '../../../packages/hearsay/src/features/sharded-map/protocol/disk.ts'
 import { History, Outages } from '../../../packages/hearsay/src/features/sharded-map/protocol/history.ts'
 import { Link } from '../../../packages/hearsay/src/features/sharded-map/protocol/link.ts'
 import { Replication } from '../../../packages/hearsay/src/features/sharded-map/protocol/replication.ts'
@@ -94,11 +94,21 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
   },
   'a copy that is deleted before another is stored': {
     disks: 'one host',
-    plant: () =>
-      wrap(Disk.prototype, 'load', function* (self, load, history, restore) {
-        yield* load(history, restore)
-        self.release(history)
-      }),
+    verdict: /^(not linearizable|a loss was reported)/,
+    plant() {
+      const adopted = new Map<Disk, StoredCopy[]>()
+      const restores = [
+        wrap(Disk.prototype, 'adopt', (self, adopt, copy) => {
+          adopted.set(self, [...(adopted.get(self) ?? []), copy])
+          adopt(copy)
+        }),
+        wrap(Disk.prototype, 'load', function* (self, load, ...args) {
+          yield* load(...args)
+          for (const copy of adopted.get(self)?.splice(0) ?? []) self.directory.release(copy)
+        }),
+      ]
+      return () => restores.forEach((restore) => restore())
+    },
   },
   'an obsolete copy that is merged': {
     disks: 'hosts',

@@ -45,6 +45,13 @@ function captureWarnings(): () => unknown[] {
 }
 
 describe('a node without settings', () => {
+  it('makes its key private again after a recursive chmod', async () => {
+    await (await start({ dataDir })).close()
+    chmodSync(join(dataDir, 'key'), 0o644)
+    await start({ dataDir })
+    expect(statSync(join(dataDir, 'key')).mode & 0o077).toBe(0)
+  })
+
   // regression: other-user-rewrites-sessions-of-a-default-node
   it('cannot be joined by its address, and the other node is told what to do', async () => {
     const node = await start()

@@ -1,6 +1,6 @@
 /** Keeps the other accounts of a machine out of a node's cluster and out of its data directory. */
 import { randomBytes, randomUUID } from 'node:crypto'
-import { existsSync, realpathSync, statSync } from 'node:fs'
+import { chmodSync, existsSync, realpathSync, statSync } from 'node:fs'
 import { link, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { HearsayError } from 'hearsay-common'
@@ -23,6 +23,11 @@ export async function prepareDataDir(path: string): Promise<string> {
     const folder = realpathSync(path)
     // An entry may have been planted before the directory's mode was corrected.
     for (const name of ['', 'key', 'maps', 'processes']) assertPrivate(join(folder, name))
+    // A recursive chmod, as in some deploy scripts, must not publish the key or the sessions.
+    for (const [name, mode] of Object.entries({ key: PRIVATE_FILE_MODE, maps: 0o700 })) {
+      const stats = statSync(join(folder, name), { throwIfNoEntry: false })
+      if (stats !== undefined && (stats.mode & 0o077) !== 0) chmodSync(join(folder, name), mode)
+    }
     return folder
   } catch (error) {
     throw fileError(error, path)
@@ -37,7 +42,7 @@ function assertPrivate(path: string): void {
     stats.uid === user
       ? ['other users can write to it', `chmod -R go-w ${path}`]
       : [`it belongs to user ${stats.uid}, and this process runs as user ${user}`, `chown -R ${user} ${path}`]
-  const advice = `if you trust its contents, run "${command}"; for a Docker or Kubernetes volume, set dataDir to a new subdirectory of the volume`
+  const advice = `if you trust its contents, run "${command}"; for a Docker or Kubernetes volume, set dataDir to a new subdirectory of the volume, and with fsGroup, set fsGroupChangePolicy to OnRootMismatch`
   throw new HearsayError('ERR_FILE', `${path} cannot hold this node's data, because ${problem}: ${advice}`)
 }
 

@@ -44,7 +44,7 @@ export async function admitFolder(context: Context, folder: string, file: string
 
 /** Returns the error for a folder with the data of `owner`. */
 export function foreignFolderError(folder: string, owner: string, file: string = CLUSTER_FILE): HearsayError {
-  const advice = `to merge it into this cluster, run "rm ${folder}/${file}"; to discard it, run "rm -r ${folder}"`
+  const advice = `to join that cluster, use its settings; to merge it into this cluster, run "rm ${folder}/${file}"; to discard it, run "rm -r ${folder}"`
   return new HearsayError('ERR_FOREIGN_CLUSTER', `the folder ${folder} has the data of ${owner}: ${advice}`)
 }
 

@@ -160,6 +160,52 @@ describe('a map with a data directory', () => {
     expect(await servers.keys(await servers.start([1]))).toEqual(KEYS)
   })
 
+  it.for(['kill', 'stop'] as const)(
+    'lets a worker that was paused read the copy of one that has ended since (%s)',
+    async (end) => {
+      const servers = await filled('one host', 2)
+      const { net } = servers
+      net.pause(servers.at(1).node)
+      await net.settle(Promise.all(KEYS.slice(100).map((key) => servers.at(0).map.delete(key))))
+      await net.advance(10_000)
+      await servers[end]([0])
+      net.resume(servers.at(1).node)
+      await net.advance(1)
+      expect(await servers.keys(servers.at(1))).toEqual(KEYS.slice(0, 100))
+    },
+  )
+
+  it('keeps no deleted or expired value on the disk', async () => {
+    const servers = await filled('one host')
+    const { net } = servers
+    const { map } = servers.at(0)
+    const before = servers.disk(0).usedBytes
+    await net.settle(Promise.all([1000, Infinity].map((ttlMs) => map.set(`${ttlMs}`, 'x'.repeat(100_000), { ttlMs }))))
+    await net.settle(map.delete('Infinity'))
+    await net.advance(3000)
+    expect(servers.disk(0).usedBytes - before).toBeLessThan(1000)
+  })
+
+  it('says so if its copy is removed while it runs', async () => {
+    const servers = await filled('one host')
+    const { files } = servers.disk(0).mount()
+    const folder = `/data/maps/${(await files.list('/data/maps')).join()}`
+    servers.disk(0).remove(`${folder}/${(await files.list(folder)).join()}`)
+    await servers.net.advance(10_000)
+    expect([servers.at(0).warnings, codesOf(servers.at(0))]).toEqual([['ERR_MAP_FILE'], ['ERR_FILE']])
+  })
+
+  it('lets size() wait until the disk is open', async () => {
+    const servers = await filled('one host')
+    expect(await servers.net.settle((await servers.launch(0)).map.size())).toBe(KEYS.length)
+  })
+
+  it('reports a member that keeps keys without one', async () => {
+    const servers = await filled(2)
+    await servers.start([1], { dataDir: undefined })
+    expect(servers.at(0).node.findings()).toMatchObject([{ message: expect.stringContaining('not stored on n1') }])
+  })
+
   it('drops an obsolete copy, also after more views than the history remembers', async () => {
     const servers = await filled(2)
     const { net } = servers
@@ -297,6 +343,20 @@ describe('a disk', () => {
     await servers.net.settle(member.map.delete('key-0'))
     expect(await servers.keys(await servers.start([0]))).toEqual(KEYS.slice(1))
   })
+
+  it.for([false, true])(
+    'that fails lets reads go on after a worker has ended (and restarted: %s)',
+    async (restarts) => {
+      const servers = await filled('one host', 3)
+      const { map } = servers.at(0)
+      servers.disk(0).fill()
+      await servers.codeOf(Promise.all(KEYS.map((key) => map.set(`new ${key}`, key, { timeoutMs: 1000 }))))
+      servers.kill(restarts ? [0, 1, 2] : [2])
+      for (const index of restarts ? [0, 1, 2] : []) await servers.launch(index)
+      await servers.net.advance(10_000)
+      expect(await servers.keys(servers.at(0))).toEqual(KEYS)
+    },
+  )
 
   it('with a damaged copy has that set aside, and the backups replace it', async () => {
     const servers = await filled(2)

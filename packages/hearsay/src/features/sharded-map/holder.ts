@@ -124,6 +124,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
 
   override onProgress(): void {
     if (this.#isOnProbation && !this.#mustWaitForVote()) this.updateWeight()
+    this.#reportAway()
     super.onProgress()
   }
 
@@ -145,7 +146,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     const { settings, ownership } = this.context
     const { backups } = this.options
     const holders = this.shards.view?.placement.candidates.length ?? Number.POSITIVE_INFINITY
-    const findings = super.findings()
+    const findings = super.findings().concat(this.options.storage?.directory.finding ?? [])
     if (ownership.self.weight > 0 && holders <= backups && this.#disk !== 'open') {
       const message = `${settings.subject} needs ${backups + 1} members for its backups, but has ${holders}, so a crash can lose keys`
       findings.push({
@@ -156,6 +157,11 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     }
     if (this.shards.awaited.length > 0)
       findings.push({ code: 'ERR_UNAVAILABLE', message: this.#describeAwaited(), advice: AWAITED_ADVICE })
+    const withoutDisk = this.shards.view?.placement.candidates.filter(({ hasDisk }) => !hasDisk) ?? []
+    if (this.#disk === 'open' && withoutDisk.length > 0) {
+      const message = `${settings.subject} is not stored on ${listNames(withoutDisk.map(({ name }) => name))}, so a stop can lose keys`
+      findings.push({ code: 'ERR_BAD_OPTION', message, advice: 'set dataDir on every member that keeps keys' })
+    }
     if (typeof this.#disk === 'object') {
       const message = `${settings.subject} keeps no keys on this node: ${this.#disk.message}`
       findings.push({ code: 'ERR_FILE', message, advice: 'resolve that, and restart the process' })
@@ -239,16 +245,23 @@ export class Holder extends BaseRing<ShardedMapEvents> {
 
   /** The process of a member with a disk may end, but only an operator can say that the disk will not return. */
   #onAwaiting(): void {
-    const { run, warn, host } = this.context
-    const { awaited, restoredIn } = this.shards
-    for (const { name, instance, id, hasDisk } of awaited) {
+    const { run, host } = this.context
+    for (const { name, instance, id, hasDisk } of this.shards.awaited) {
       const onExited = (): void => run(() => this.#replication.onExited(id))
       if (!hasDisk) this.#checkExit(name, instance, onExited)
       else if (this.plugin.membership.serf.layer.isPruned(name)) host.defer(onExited)
     }
+  }
+
+  /** Warns once a view has gone on without some keys. */
+  #reportAway(): void {
+    const { awaited, restoredIn } = this.shards
     if (this.requiresQuorum || restoredIn === undefined) return
     if (awaited.some(({ id }) => !this.#away.has(id)))
-      warn('ERR_UNAVAILABLE', `the keys on the disks of ${this.#listAwaited()} are empty until those members return`)
+      this.context.warn(
+        'ERR_UNAVAILABLE',
+        `the keys on the disks of ${this.#listAwaited()} are empty until those members return`,
+      )
     this.#away = new Set(awaited.map(({ id }) => id))
   }
 

@@ -4,11 +4,14 @@ import { sha256 } from '../../core/sha256.ts'
 import type { ClosableStorage } from '../../host/host.ts'
 import type { Context } from '../../plugin-api/context.ts'
 import type { DiskMonitor } from '../../plugin-api/disk-monitor.ts'
+import type { Finding } from '../../transport/ports.ts'
 import { type Directory, readCopy, type StoredCopy } from './protocol/disk.ts'
 import type { Replication } from './protocol/replication.ts'
 
 /** The name of a copy's folder is its id. */
 const COPY_NAME = /^\d+$/
+/** How often a process checks that its copy still exists. */
+const CHECK_MS = 5000
 /** How many pages of records are checked in one turn of the event loop. */
 const PAGES_PER_TURN = 64
 
@@ -19,6 +22,8 @@ const PAGES_PER_TURN = 64
 export class MapDirectory implements Directory {
   /** A copy that a process outside the view had open at the last search. */
   busy: string | undefined
+  /** Set once this process's copy has been removed, as by a deploy that cleans the application's folder. */
+  finding: Finding | undefined
   readonly #context: Context
   readonly #monitor: DiskMonitor
   readonly #subject: string
@@ -52,6 +57,7 @@ export class MapDirectory implements Directory {
         if (typeof copy !== 'object') continue
         this.#replication = replication
         this.#run(() => replication.attach(copy, this))
+        this.#watch(this.#pathOf(copy.ids[0] as number))
       }
     }
     return new Promise((resolve, reject) => {
@@ -88,6 +94,22 @@ export class MapDirectory implements Directory {
     this.#isClosed = true
     this.#monitor.clear(this.#folders[1])
     return this.#enqueue(() => Promise.allSettled([...this.#open.keys()].map((copy) => this.#close(copy))))
+  }
+
+  /** Writes to a removed file still succeed, so nothing else would notice. */
+  #watch(path: string, id = this.#context.host.files.statSync(path)?.id): void {
+    const { host, warn } = this.#context
+    const subject = this.#subject
+    const message = `${subject} is no longer stored on this node, because ${path} has been removed or replaced`
+    const advice = 'keep the data directory outside the folders that a deploy replaces, and restart the process'
+    const check = async (): Promise<void> => {
+      const status = await host.files.stat(path).catch(() => ({ id }))
+      if (this.#isClosed) return
+      if (status?.id === id) return this.#watch(path, id)
+      this.finding = { code: 'ERR_FILE', message, advice }
+      warn({ code: 'ERR_MAP_FILE', subject, message: `${message}: ${advice}` })
+    }
+    host.schedule(CHECK_MS, () => void check())
   }
 
   async #list(): Promise<number[]> {

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { access, constants, link, rm, stat, statfs } from 'node:fs/promises'
-import { join, resolve } from 'node:path'
+import { dirname, join, resolve } from 'node:path'
 import { HearsayError } from 'hearsay-common'
 import { fileError, PRIVATE_FILE_MODE } from 'hearsay-common/io'
 import {
@@ -63,6 +63,7 @@ export async function openDatabase<T>(folder: string, use: (database: LmdbDataba
   const path = join(folder, RECORDS_FILE)
   const lmdb = await loadLmdb()
   try {
+    if (!(await exists(folder))) await assertFreeSpace(dirname(resolve(folder))) // so that no empty folder remains
     await createFolder(resolve(folder))
     const isNew = !(await exists(path))
     const lockFile = await stat(`${path}-lock`).catch(() => undefined)

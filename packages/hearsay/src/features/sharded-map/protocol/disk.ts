@@ -4,7 +4,7 @@ import { SHARD_COUNT } from '../../../core/placement.ts'
 import type { Ballot } from '../../../core/ports.ts'
 import type { RecordStorage, StorageWrite } from '../../../core/record-storage.ts'
 import { History } from './history.ts'
-import { MAX_TIME_US, readChange, ShardCopy, writeChange } from './shard-copy.ts'
+import { MAX_TIME_US, ShardCopy } from './shard-copy.ts'
 import type { Shard, ShardTable } from './shard-table.ts'
 import { TUNING, until, type Work } from './work.ts'
 
@@ -209,20 +209,17 @@ export class Disk {
   }
 
   /** An owner stores its pending writes while the backups do, and not after them. The TTLs count from the wall-clock time. */
-  #writeShard(into: ByteWriter, { copy, pending = [] }: Shard, { number, digest }: Ballot): void {
-    const now = this.#owner.elapsed()
+  #writeShard(into: ByteWriter, { copy, pending }: Shard, { number, digest }: Ballot): void {
+    const latest = pending ? copy.with(pending.map(({ change }) => change)) : copy
     for (const field of [number, digest]) into.integer(field)
     into.double(this.#owner.wallClock())
-    copy.write(into, now)
-    for (const { change } of pending) writeChange(into, change, now)
+    latest.write(into, this.#owner.elapsed())
   }
 
   #readShard(from: ByteReader): ShardCopy {
     const ageMs = Math.max(0, this.#owner.wallClock() - from.double('a time'))
     const clock = { now: this.#owner.elapsed() - ageMs, maxVersion: 2 * MAX_TIME_US, maxView: Number.MAX_SAFE_INTEGER }
-    const copy = ShardCopy.read(from, clock)
-    while (!from.isAtEnd) copy.apply(readChange(from, clock))
-    return copy
+    return ShardCopy.read(from, clock)
   }
 }
 

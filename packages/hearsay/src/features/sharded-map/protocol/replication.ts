@@ -104,6 +104,8 @@ export class Replication implements ReplicatedShards {
   #disk: Disk | undefined
   /** Since when view changes have waited for missing disks. */
   #waitingSince: number | undefined
+  /** Whether the others may have gone on without this member since its last settled view, as they do during a long pause. */
+  #mayHaveMissedViews = false
   #change: ViewChange
   #work: Work | undefined
   #sweep: Work | undefined
@@ -234,7 +236,8 @@ export class Replication implements ReplicatedShards {
     if (!isOwner && !this.isReadable(id, allowsPending)) return false
     const shard = this.local.get(id)
     if (allowsPending || shard === undefined) return shard?.get(key)
-    if (isOwner && !shard.isCommitted) return false
+    // A takeover cannot commit while a holder's disk fails, and reads must not wait for the repair.
+    if (isOwner && !shard.isCommitted && ![this, ...shard.backups].some((one) => one.hasDiskFailed)) return false
     // No reader has seen a pending write, so a read can come before it, and need not wait for a slow backup.
     return shard.lastWrite(key)?.mode === 'lazy' ? shard.get(key) : shard.copy.get(key)
   }
@@ -289,6 +292,7 @@ export class Replication implements ReplicatedShards {
     const digest = this.#ownership.digest(this.#owner.instance)
     this.#wake()
     if (resets !== this.#resets) this.primary.resign()
+    this.#mayHaveMissedViews ||= resets !== this.#resets
     this.#resets = resets
     if (placement !== this.#placement) this.primary.onPlacement(placement)
     else if (digest === this.#change.digest && members.length === this.#links.size) return
@@ -504,6 +508,7 @@ export class Replication implements ReplicatedShards {
     yield* change.finishPhase()
 
     if (isRecorded) disk.release(history)
+    this.#mayHaveMissedViews = false
     this.#isHolder = isOwner
     this.#emit('progress')
   }
@@ -539,15 +544,17 @@ export class Replication implements ReplicatedShards {
 
   /**
    * Looks for the copies of missing members in the data directory, and waits for those on other hosts. That is needed if they
-   * have all copies of a shard. After a stop of all members it is always needed, because any of them may have stopped last
+   * have all copies of a shard. After a stop of all members or a pause it is always needed, because any of them may have stopped last
    * (Skeen, "Determining the Last Process to Fail", 1985). Returns the outages with which the view goes on.
    */
   *#awaitDisks({ present }: ViewChange, view: View, outages: Outages): Work<Outages> {
     const history = this.#history
     const isColdStart = !history.isUnbrokenIn(view)
     const away = yield* outages.findAwaited()
-    const isExpected = isColdStart ? history.lacksOwner(present) : away.some((one) => !history.hasCollected(one.view))
-    for (let isDone = !isColdStart && away.length === 0; !isDone; ) {
+    const isExpected =
+      ((isColdStart || this.#mayHaveMissedViews) && history.lacksOwner(present)) ||
+      away.some((one) => !history.hasCollected(one.view))
+    for (let isDone = !isColdStart && !isExpected && away.length === 0; !isDone; ) {
       const since = (this.#waitingSince ??= this.#owner.elapsed())
       let isBusy = this.#disk === undefined ? false : undefined
       this.#disk?.directory.search(present, (result) => ((isBusy = result), this.#wake()))

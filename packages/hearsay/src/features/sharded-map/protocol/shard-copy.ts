@@ -187,6 +187,16 @@ export class ShardCopy implements Stamp {
     else if (change.version > 0) this.#record([...(replaced?.values() ?? []), change]) // an older copy may still have those
   }
 
+  /** Returns a copy that also has some further changes. */
+  with(changes: readonly Change[]): ShardCopy {
+    const copy = new ShardCopy()
+    for (const [key, entry] of this.entries) copy.#set(key, entry)
+    copy.#vector = [...this.#vector]
+    copy.results = this.results && [...this.results]
+    for (const change of changes) copy.apply(change)
+    return copy
+  }
+
   /** Returns a copy that has the changes of both this one and `other`, and whose latest change is `dot`. */
   merged(other: ShardCopy, dot: Dot, resolve: Resolve): ShardCopy {
     const copy = new ShardCopy()
