@@ -60,7 +60,7 @@ function restarts(stop: (app: Deployment, server: Server, round: number) => Prom
     let server = await app.start(launch)
     await app.users.populate(server.address, sessions)
     for (let round = 0; round < rounds; round++) {
-      await app.users.during([server.address], () => stop(app, server, round), 0)
+      await app.users.during([server.address], () => stop(app, server, round), true)
       server = await app.start(launch)
       await app.verify(server, `after restart ${round + 1}`)
     }
@@ -253,21 +253,16 @@ async function containersOnLoopback(app: Deployment, { sessions }: Plan): Promis
 /** The scenarios that run on loopback, by name. The slowest come first. */
 export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   'PM2 with its defaults': pm2,
-  'three servers that start one by one': staggeredStart,
   'a rollback of three servers': rollback(threeServers),
-  'a cron job': cronJob,
   'an overlapping deploy': (app, plan) =>
     overlap(app, plan, app.spawn.bind(app), (server, signal) =>
       signal === 'SIGTERM' ? app.stopCleanly(server) : server.stop(signal),
     ),
   'a second process': secondProcess,
   'a crash loop': crashLoop,
-  'a rollback': rollback(() => [{}]),
-  'a restart': restarts((app, server, round) => app.stopCleanly(server, round % 2 === 0 ? 'SIGINT' : 'SIGTERM')),
   'a second SIGTERM handler': restarts((_app, server) => server.stop('SIGTERM'), { env: { OWN_HANDLER: 'true' } }),
   'kill -9': restarts((_app, server) => server.stop('SIGKILL')),
   'a stop of two hours': longStop,
-  'node --watch': watched((entry) => ['--watch', entry]),
   nodemon: watched(async (entry, plan) => [await plan.program('nodemon'), '--cwd', join(entry, '..'), entry]),
 }
 
@@ -276,4 +271,13 @@ export const CONTAINER_SCENARIOS: Readonly<Record<string, Scenario>> = {
   'overlapping containers': overlappingContainers,
   'npm start as process 1': npmStart,
   'containers that bind to loopback': containersOnLoopback,
+}
+
+/** Further scenarios on loopback, which only the full size runs. */
+export const FULL_SCENARIOS: Readonly<Record<string, Scenario>> = {
+  'three servers that start one by one': staggeredStart,
+  'a cron job': cronJob,
+  'a rollback': rollback(() => [{}]),
+  'a restart': restarts((app, server, round) => app.stopCleanly(server, round % 2 === 0 ? 'SIGINT' : 'SIGTERM')),
+  'node --watch': watched((entry) => ['--watch', entry]),
 }

@@ -65,23 +65,26 @@ export class Users {
     this.#writes++
   }
 
-  /** Runs an action while users log in and out at all addresses. Requests may fail meanwhile. */
-  async during(addresses: readonly Address[], action: () => Promise<unknown>, pauseMs = 100): Promise<void> {
+  /**
+   * Runs an action while users log in and out at all addresses. Requests may fail meanwhile.
+   * @param isBusy - Whether the users never pause, so that the action always interrupts some writes.
+   */
+  async during(addresses: readonly Address[], action: () => Promise<unknown>, isBusy = false): Promise<void> {
     const end = new AbortController()
     const write = async (_: unknown, writer: number): Promise<void> => {
       for (let turn = writer; !end.signal.aborted; turn++) {
         const address = addresses[turn % addresses.length] as Address
         const request: Promise<unknown> = turn % 5 < 3 ? this.logIn(address) : this.logOut(address)
         await request.then(
-          () => sleep(pauseMs),
+          () => sleep(isBusy ? 0 : 100),
           () => sleep(100),
         )
       }
     }
-    const before = this.#writes
+    const minWrites = this.#writes + WRITERS * (isBusy ? 10 : 2)
     const writers = Array.from({ length: WRITERS }, write)
     try {
-      await waitUntil('users log in and out', () => this.#writes >= before + 2 * WRITERS, { everyMs: 1 })
+      await waitUntil('users log in and out', () => this.#writes >= minWrites, { everyMs: 1 })
       await action()
     } finally {
       end.abort()

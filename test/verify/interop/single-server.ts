@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Deployment } from '../../interop/single-server/deployment.ts'
-import { CONTAINER_SCENARIOS, SCENARIOS } from '../../interop/single-server/scenarios.ts'
+import { CONTAINER_SCENARIOS, FULL_SCENARIOS, SCENARIOS } from '../../interop/single-server/scenarios.ts'
 import { Project } from '../../release/consumer/npm-project.ts'
 import { networkNamespacePrefix } from '../../support/network-namespace.ts'
 import { NODEMON, PM2 } from '../../support/peers.ts'
@@ -36,7 +36,12 @@ export const check: Check = {
       await (installed ??= tools.run('npm', 'install', ...flags, PM2, NODEMON))
       return join(tools.folder, 'node_modules/.bin', name)
     }
-    const queue = Object.entries({ ...SCENARIOS, ...(hasNamespaces && CONTAINER_SCENARIOS) }).entries()
+    const scenarios = {
+      ...SCENARIOS,
+      ...(hasNamespaces && CONTAINER_SCENARIOS),
+      ...(size === 'full' && FULL_SCENARIOS),
+    }
+    const queue = Object.entries(scenarios).entries()
     const runLane = async (): Promise<void> => {
       for (const [i, [name, scenario]] of queue) {
         if (signal.aborted) return report.expect(false, `${name}: aborted before it began`)
