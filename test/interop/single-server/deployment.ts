@@ -71,7 +71,7 @@ export class Deployment {
 
   constructor(name: string, folder: string, report: Report) {
     this.folder = folder
-    this.dataDir = join(folder, '.data')
+    this.dataDir = join(folder, 'data')
     this.#name = name
     this.#report = report
     this.#lossFile = join(folder, 'losses')

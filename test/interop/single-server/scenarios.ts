@@ -66,7 +66,7 @@ function restarts(stop: (app: Deployment, server: Server, round: number) => Prom
     }
     for (const name of ['', ...readdirSync(app.dataDir, { recursive: true, encoding: 'utf8' })]) {
       const mode = statSync(join(app.dataDir, name), { throwIfNoEntry: false })?.mode ?? 0
-      app.expect((mode & 0o077) === 0, `.data/${name} has the mode ${mode.toString(8)}`)
+      app.expect((mode & 0o077) === 0, `data/${name} has the mode ${mode.toString(8)}`)
     }
   }
 }

@@ -9,7 +9,7 @@ const opener: Plugin<{ openData(): Promise<void> }> = {
   setup: (context) => ({ openData: () => context.use(dataDirectory).open() }),
 }
 const keyOf = (byte: number): Uint8Array => new Uint8Array(16).fill(byte)
-const foreign = { code: 'ERR_FOREIGN_CLUSTER', message: expect.stringContaining('"rm /data/cluster.json"') }
+const foreign = { code: 'ERR_FOREIGN_CLUSTER', message: expect.stringContaining('"rm /data/cluster"') }
 
 /** Returns a network whose machines share one volume, like the containers of a host. */
 function createHost(seed = 1) {
@@ -59,7 +59,7 @@ describe('the processes of a data directory', () => {
     await net.settle(second.ready())
     expect(net.now - startedAt).toBeLessThan(50)
     await net.advance(60_000)
-    expect(disk.list()).toEqual(['/data/cluster.json', '/data/processes/0.json', '/data/version'])
+    expect(disk.list()).toEqual(['/data/cluster', '/data/processes/0.address', '/data/version'])
     expect(warnings).toEqual([])
   })
 
@@ -151,7 +151,7 @@ describe('a data directory', () => {
   it('follows a key rotation, and can be given to another cluster', async () => {
     const { disk, start } = createHost()
     for (const key of [keyOf(1), [keyOf(2), keyOf(1)], keyOf(2)]) await (await start({ key })).close()
-    disk.remove('/data/cluster.json')
+    disk.remove('/data/cluster')
     await start({ key: keyOf(3) })
   })
 

@@ -11,6 +11,8 @@ import { fileWriter, readJson, writeSecretJson } from './json-file.ts'
 
 /** The version of the directory's layout. */
 const VERSION = 1
+/** The file that names the cluster. No file ends in `.json`, because nodemon would restart the process when that changes. */
+const STAMP = 'cluster'
 /**
  * The delay between two attempts to register doubles up to `maxMs`. A problem causes a warning only after `warnAfter`
  * attempts in a row, because other processes may just be starting or exiting.
@@ -38,20 +40,20 @@ export const dataDirectory: Plugin<{ open(): Promise<void> }> = {
       if (version > VERSION)
         throw new HearsayError('ERR_UNSUPPORTED', `a newer version of hearsay has written ${folder}: ${advice}`)
       const { stamp } = clusterId
-      const { label, keys } = readStamp(context, folder) ?? stamp
-      if (label !== stamp.label) throw foreignFolderError(folder, 'a cluster with another label')
+      const { label, keys } = readStamp(context, folder, STAMP) ?? stamp
+      if (label !== stamp.label) throw foreignFolderError(folder, 'a cluster with another label', STAMP)
       if (keys.length > 0 && !keys.some((key) => stamp.keys.includes(key)))
-        throw foreignFolderError(folder, 'a cluster with another key')
+        throw foreignFolderError(folder, 'a cluster with another key', STAMP)
     }
     const admit = async (): Promise<void> => {
       context.assertOpen()
       check() // another process may have claimed the directory while this one was waiting
-      const { id = 0, seeds = [], members = [] } = readStamp(context, folder) ?? {}
-      if (seeds.length > 0 && clusterId.hasOtherSeeds([...seeds, ...members])) await admitFolder(context, folder)
+      const { id = 0, seeds = [], members = [] } = readStamp(context, folder, STAMP) ?? {}
+      if (seeds.length > 0 && clusterId.hasOtherSeeds([...seeds, ...members])) await admitFolder(context, folder, STAMP)
       context.assertOpen()
       clusterId.merge(id)
       // Two containers can have the same port, but not the same slot.
-      await (stamping = stampFolder(context, folder, undefined, { ...fileWriter(context), port: registry.slot }))
+      await (stamping = stampFolder(context, folder, STAMP, { ...fileWriter(context), port: registry.slot }))
     }
     const admitted = context.joined.then(admit)
     admitted.catch(({ code, message }: HearsayError) => node.isClosed || context.warn({ code, message }))
@@ -73,7 +75,7 @@ interface Registration {
 
 /**
  * Makes the processes of a data directory one cluster. A registered process holds the lock `processes/N` until it ends, and
- * has its address in `processes/N.json`. One process registers at a time, and only if it is alone or has joined a registered
+ * has its address in `processes/N.address`. One process registers at a time, and only if it is alone or has joined a registered
  * process. A process that cannot join therefore delays no other.
  */
 class ProcessRegistry implements StartGate {
@@ -94,7 +96,8 @@ class ProcessRegistry implements StartGate {
   async pass(): Promise<{ readonly isAddressNew: boolean }> {
     const { node, settings, membership, use } = this.#context
     // With a private key, only the processes of this directory can be looking for this node.
-    const isAddressNew = settings.isKeyPrivate === true || !readStamp(this.#context, this.#dataDir)?.members.length
+    const isAddressNew =
+      settings.isKeyPrivate === true || !readStamp(this.#context, this.#dataDir, STAMP)?.members.length
     await use(diskMonitor()).attempt('the data directory', this.#folder, () => this.#enter())
     // A process without seeds must not start a cluster for one that is still waiting for its seeds.
     const find = async () => {
@@ -155,7 +158,7 @@ class ProcessRegistry implements StartGate {
       const writer = { files: host.files, port: this.slot }
       const version = `${this.#dataDir}/version`
       if (host.files.statSync(version) === undefined) await writeSecretJson(writer, version, VERSION)
-      await writeSecretJson(writer, `${this.#folder}/${this.slot}.json`, {
+      await writeSecretJson(writer, `${this.#folder}/${this.slot}.address`, {
         address: node.address,
         instance: node.instance,
       })
@@ -175,7 +178,7 @@ class ProcessRegistry implements StartGate {
     const { files } = this.#context.host
     const others: Registration[] = []
     for (const name of await files.list(this.#folder)) {
-      const slot = Number(/^(\d+)\.json$/.exec(name)?.[1])
+      const slot = Number(/^(\d+)\.address$/.exec(name)?.[1])
       if (Number.isNaN(slot) || (slot === this.slot && this.#lock !== undefined)) continue
       const path = `${this.#folder}/${name}`
       try {
