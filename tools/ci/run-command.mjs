@@ -20,7 +20,7 @@ export async function runCommand(name, [program, ...args], { env, timeoutMs, qui
   const id = randomUUID()
   const child = spawn(program, args, {
     cwd: ROOT,
-    env: { ...process.env, ...env, HEARSAY_COMMAND_ID: id },
+    env: { ...process.env, ...env, CI_COMMAND_ID: id },
     stdio: ['ignore', 'pipe', 'pipe'],
     detached: true,
   })
