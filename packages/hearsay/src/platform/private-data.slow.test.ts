@@ -45,11 +45,12 @@ function captureWarnings(): () => unknown[] {
 }
 
 describe('a node without settings', () => {
-  it('makes its key private again after a recursive chmod', async () => {
+  it('makes its key private again after a recursive chmod, and warns', async () => {
     await (await start({ dataDir })).close()
     chmodSync(join(dataDir, 'key'), 0o644)
+    const warnings = captureWarnings()
     await start({ dataDir })
-    expect(statSync(join(dataDir, 'key')).mode & 0o077).toBe(0)
+    expect([statSync(join(dataDir, 'key')).mode & 0o077, warnings()]).toEqual([0, ['ERR_BAD_KEY']])
   })
 
   // regression: other-user-rewrites-sessions-of-a-default-node

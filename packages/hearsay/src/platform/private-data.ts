@@ -26,7 +26,11 @@ export async function prepareDataDir(path: string): Promise<string> {
     // A recursive chmod, as in some deploy scripts, must not publish the key or the sessions.
     for (const [name, mode] of Object.entries({ key: PRIVATE_FILE_MODE, maps: 0o700 })) {
       const stats = statSync(join(folder, name), { throwIfNoEntry: false })
-      if (stats !== undefined && (stats.mode & 0o077) !== 0) chmodSync(join(folder, name), mode)
+      if (stats === undefined || (stats.mode & 0o077) === 0) continue
+      chmodSync(join(folder, name), mode)
+      const advice = `if they may have, stop all processes that use it, and run "rm ${join(folder, name)}"`
+      const warning = `other users could read the key in ${folder}: ${advice}`
+      if (name === 'key') process.emitWarning(warning, { type: 'HearsayWarning', code: 'ERR_BAD_KEY' })
     }
     return folder
   } catch (error) {

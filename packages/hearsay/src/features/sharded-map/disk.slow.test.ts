@@ -175,6 +175,21 @@ describe('a map with a data directory', () => {
     },
   )
 
+  it.for(['paused', 'unreadable'])('lets a worker that was paused wait for a newer copy that is %s', async (fault) => {
+    const servers = await filled('one host', 2)
+    const { net } = servers
+    net.pause(servers.at(1).node)
+    await net.settle(Promise.all(KEYS.slice(100).map((key) => servers.at(0).map.delete(key))))
+    await net.advance(10_000)
+    if (fault === 'paused') net.pause(servers.at(0).node)
+    else servers.kill([0])
+    const repair = fault === 'paused' ? () => servers.kill([0]) : servers.disk(0).fail()
+    net.resume(servers.at(1).node)
+    await net.advance(30_000)
+    repair()
+    expect(await servers.keys(servers.at(1))).toEqual(KEYS.slice(0, 100))
+  })
+
   it('keeps no deleted or expired value on the disk', async () => {
     const servers = await filled('one host')
     const { net } = servers

@@ -10,6 +10,8 @@ import type { Replication } from './protocol/replication.ts'
 
 /** The name of a copy's folder is its id. */
 const COPY_NAME = /^\d+$/
+/** The file of a copy on a real disk. A simulated disk has only the folder. */
+const RECORDS_FILE = 'records.mdb'
 /** How often a process checks that its copy still exists. */
 const CHECK_MS = 5000
 /** How many pages of records are checked in one turn of the event loop. */
@@ -57,7 +59,8 @@ export class MapDirectory implements Directory {
         if (typeof copy !== 'object') continue
         this.#replication = replication
         this.#run(() => replication.attach(copy, this))
-        this.#watch(this.#pathOf(copy.ids[0] as number))
+        const path = this.#pathOf(copy.ids[0] as number)
+        this.#watch(host.files.statSync(`${path}/${RECORDS_FILE}`) ? `${path}/${RECORDS_FILE}` : path)
       }
     }
     return new Promise((resolve, reject) => {

@@ -551,9 +551,8 @@ export class Replication implements ReplicatedShards {
     const history = this.#history
     const isColdStart = !history.isUnbrokenIn(view)
     const away = yield* outages.findAwaited()
-    const isExpected =
-      ((isColdStart || this.#mayHaveMissedViews) && history.lacksOwner(present)) ||
-      away.some((one) => !history.hasCollected(one.view))
+    const mayBeOutdated = (isColdStart || this.#mayHaveMissedViews) && history.lacksOwner(present)
+    const isExpected = mayBeOutdated || away.some((one) => !history.hasCollected(one.view))
     for (let isDone = !isColdStart && !isExpected && away.length === 0; !isDone; ) {
       const since = (this.#waitingSince ??= this.#owner.elapsed())
       let isBusy = this.#disk === undefined ? false : undefined
@@ -561,7 +560,8 @@ export class Replication implements ReplicatedShards {
       yield* until(() => isBusy !== undefined)
       const hasTime = isExpected && this.#owner.elapsed() < since + this.#owner.graceMs
       const retryAt = this.#ticks + SEARCH_TICKS.waiting
-      isDone = !hasTime && !(isColdStart && isBusy)
+      // A copy on this host that may be newer than all others is awaited without a limit.
+      isDone = !hasTime && !(isBusy && (isColdStart || mayBeOutdated))
       if (!isDone) yield* until(() => this.#ticks >= retryAt)
     }
     this.#waitingSince = undefined
