@@ -186,6 +186,6 @@ export class MapDirectory implements Directory {
   #warn(problem: string, cause: unknown): void {
     const subject = this.#subject
     const message = `${subject}: ${problem}: ${errorMessage(cause)}`
-    this.#context.warn({ code: 'ERR_MAP_FILE', subject, message, cause })
+    if (!this.#context.node.isClosed) this.#context.warn({ code: 'ERR_MAP_FILE', subject, message, cause })
   }
 }

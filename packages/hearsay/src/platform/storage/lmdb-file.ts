@@ -63,7 +63,8 @@ export async function openDatabase<T>(folder: string, use: (database: LmdbDataba
   const path = join(folder, RECORDS_FILE)
   const lmdb = await loadLmdb()
   try {
-    if (!(await exists(folder))) await assertFreeSpace(dirname(resolve(folder))) // so that no empty folder remains
+    const parent = dirname(resolve(folder))
+    if (!(await exists(folder)) && (await exists(parent))) await assertFreeSpace(parent) // so that no empty folder remains
     await createFolder(resolve(folder))
     const isNew = !(await exists(path))
     const lockFile = await stat(`${path}-lock`).catch(() => undefined)
