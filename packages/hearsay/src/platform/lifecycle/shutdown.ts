@@ -68,7 +68,7 @@ type Step = keyof typeof DEADLINES
  * The exit code is normally 0. It is 1 after an uncaught exception, or if a step failed, work was cut off, or the node
  * could not hand over state that is not on disk, unless it has no seeds and has been alone. The reason goes to the node's logger, or else to standard error. A
  * second signal makes the process exit immediately, unless the two signals are within one second of each other, or the
- * process is a worker.
+ * process is a worker. After SIGHUP, the process ends by that signal.
  *
  * @returns A function that removes the handlers. The handlers are also removed automatically once the node has left.
  * @throws {HearsayError} `ERR_BAD_OPTION`

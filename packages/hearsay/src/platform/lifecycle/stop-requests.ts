@@ -59,7 +59,7 @@ export function onStopRequest(target: Stoppable): () => void {
     process.on('unhandledRejection', onError).prependListener('exit', onExit)
     void target.stop(cause).then(() => {
       if (problems.count > 0) process.exitCode = 1
-      return setImmediate(() => --running === 0 && process.exit()) // after the last rejections have been reported
+      return setImmediate(() => --running === 0 && exit(cause)) // after the last rejections have been reported
     })
   }
 
@@ -105,4 +105,14 @@ export function onStopRequest(target: Stoppable): () => void {
     process.off('uncaughtExceptionMonitor', onCrash).off('disconnect', onDisconnect).off('message', onMessage)
     process.off('unhandledRejection', onRejection).off('SIGHUP', onHangUp)
   }
+}
+
+/**
+ * After SIGHUP, the process ends by that signal, as it would without hearsay. `process.exit()` would run the exit hooks, and that
+ * of pino tries forever to write to the terminal that is gone.
+ */
+function exit(cause: string): void {
+  if (cause === 'SIGHUP' && process.platform !== 'win32')
+    process.removeAllListeners('SIGHUP').kill(process.pid, 'SIGHUP')
+  process.exit() // pid 1 ignores the signal
 }
