@@ -160,8 +160,14 @@ export class SocketHost implements NodeHost {
   }
 }
 
-/** V8 reports one limit for old and young objects. The young ones get up to 192 MiB, depending on the version. */
+/**
+ * V8 reports one limit for old and young objects. By default, the young ones get at most a tenth of it. They keep their size
+ * if a flag sets that of the old ones, and can then have most of the limit.
+ */
 function oldSpaceBytes(): number {
+  const flags = `${process.env['NODE_OPTIONS'] ?? ''} ${process.execArgv.join(' ')}`.replaceAll('_', '-')
+  const bytesOf = (space: string): number =>
+    2 ** 20 * Number([...flags.matchAll(new RegExp(`--max-${space}-space-size=(\\d+)`, 'g'))].at(-1)?.[1] ?? 0)
   const { heap_size_limit: limit } = getHeapStatistics()
-  return Math.max(limit - 192 * 2 ** 20, limit / 8)
+  return Math.min(bytesOf('old') || limit, limit - 3 * bytesOf('semi'))
 }
