@@ -72,6 +72,7 @@ tests:
       - { series: 'hearsay_finding{job="a",instance="1",code="ERR_STRONG_STORE"}', values: '1x120' }
       - { series: 'hearsay_finding{job="a",instance="1",code="ERR_DISK_FULL"}', values: '1x120' }
       - { series: 'hearsay_finding{job="a",instance="1",code="ERR_NAME_SERVER"}', values: '1x120' }
+      - { series: 'hearsay_finding{job="a",instance="1",code="ERR_STORE_FULL"}', values: '1x120' }
       - { series: 'hearsay_finding{job="a",instance="1",code="ERR_PORT_IN_USE"}', values: '1x120' }
       - { series: 'hearsay_finding{job="a",instance="1",code="ERR_BAD_CERTIFICATE"}', values: '1x120' }
       - { series: 'hearsay_certificate_expiry_timestamp_seconds{job="a",instance="1"}', values: '9000000x120' }
@@ -103,6 +104,7 @@ tests:
           - { labels: '{alertname="HearsayFederationDown"}', value: 1 }
           - { labels: '{alertname="HearsayStrongStoreUnavailable"}', value: 1 }
           - { labels: '{alertname="HearsayDiskFailure"}', value: 1 }
+          - { labels: '{alertname="HearsayMapFull"}', value: 1 }
           - { labels: '{alertname="HearsayNameServerFailure"}', value: 1 }
           - { labels: '{alertname="HearsayCertificateProblem"}', value: 1 }
           - { labels: '{alertname="HearsayPortInUse"}', value: 1 }

@@ -173,6 +173,14 @@ groups:
           summary: '{{ $labels.instance }} cannot write to its data directory'
           action: 'Run hearsay doctor there, and free space or repair the disk. The agent recovers without a restart.'
 
+      - alert: HearsayMapFull
+        expr: hearsay_finding{code="ERR_STORE_FULL"} == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'A sharded map on {{ $labels.instance }} is full, and logs users out or refuses writes'
+          action: 'Find the map in hearsay_ring_bytes and hearsay_ring_evicted_used_total. Raise its maxBytes, add members, or shorten its TTLs.'
+
       - alert: HearsayNameServerFailure
         expr: hearsay_finding{code="ERR_NAME_SERVER"} == 1
         for: 5m

@@ -487,10 +487,11 @@ export interface Codes {
    */
   ERR_SLOW_CONSUMER: 'drop'
   /**
-   * A store, a sharded map or a recipient's mailbox has reached its limit, or the agent has too many open stores.
+   * A store, a sharded map or a recipient's mailbox has reached its limit, or the agent has too many open stores. As a finding, it
+   * says that a map has refused a write, or has evicted a session that was in use, within the last ten minutes.
    * Remedy: Delete entries, or raise the limit that the message names.
    */
-  ERR_STORE_FULL: 'HearsayError'
+  ERR_STORE_FULL: 'HearsayError' | 'warning' | 'finding'
   /**
    * A store lacks records, because its only complete replica failed during a sync, or this node has rejected some.
    * Remedy: Start that replica again, fix the cause of the rejections, or restore a backup. To continue without the

@@ -48,7 +48,7 @@ export { describeRings, type RingDescription, type RingParticipant } from './fea
 export { shardOf } from './core/placement.ts'
 export { compileExpression } from './features/serf/re2.ts'
 export { ExpressionBudget } from './features/serf/expression-budget.ts'
-export { backupsOf, deleteMapKey, readMapKey } from './features/sharded-map/inspect.ts'
+export { deleteMapKey, holdersOf, readMapKey } from './features/sharded-map/inspect.ts'
 export type { TopicReport } from './features/topics/topic-report.ts'
 export { distance } from './membership/coordinates/coordinate.ts'
 export { lookUpHost, nameServerFindings, socketLookup } from './platform/discovery/look-up-host.ts'

@@ -1,6 +1,6 @@
 import { decodeUtf8, encodeUtf8 } from 'hearsay-common'
 import type { PeerId } from '../../../packages/hearsay/src/core/env.ts'
-import { candidate, Placement, shardOf } from '../../../packages/hearsay/src/core/placement.ts'
+import { candidate, Placement } from '../../../packages/hearsay/src/core/placement.ts'
 import type { RingPeer, ShardOwnership } from '../../../packages/hearsay/src/core/ports.ts'
 import { RecordingEnv } from '../../../packages/hearsay/src/core/recording-env.ts'
 import type {
@@ -11,6 +11,7 @@ import { type LinkRecord, readRecords } from '../../../packages/hearsay/src/feat
 import type { Replication } from '../../../packages/hearsay/src/features/sharded-map/protocol/replication.ts'
 import { ReplicationLayer } from '../../../packages/hearsay/src/features/sharded-map/protocol/replication-layer.ts'
 import { Entry } from '../../../packages/hearsay/src/features/sharded-map/protocol/shard-copy.ts'
+import { shardOf } from '../../../packages/hearsay/src/features/sharded-map/protocol/shards.ts'
 
 const ANY_CLOCK = { now: 0, maxVersion: Number.MAX_SAFE_INTEGER, maxView: Number.MAX_SAFE_INTEGER }
 
@@ -46,6 +47,8 @@ class Member implements ShardOwnership, RingPeer {
       host: name,
       backups: 1,
       maxBytes: () => Infinity,
+      fatalBytes: () => Infinity,
+      favorsUsed: () => false,
       wallClock: () => 0,
       register: undefined,
       graceMs: 0,

@@ -16,6 +16,8 @@ export interface Observations {
   slowestMs: number
   /** The sessions that the anonymous client has created. */
   anonymous: number
+  /** The users who were logged out while it has sent no cookie back, and the active and idle ones while it has. */
+  readonly evicted: { byFlood: number; active: number; idle: number }
 }
 
 interface Server extends Started {
@@ -29,8 +31,11 @@ interface Server extends Started {
 const UNKNOWN = Symbol('unknown')
 const USERS = 50
 const FLOOD = 2000
-/** The anonymous client's sessions need several times the memory that a map gets on such a heap. */
-const ANONYMOUS = { count: 6000, url: 'x'.repeat(1800), heapMiB: 64 }
+/** The anonymous client's sessions need several times the memory that a map gets. Every second one is small. */
+const ANONYMOUS = { count: 6000, bytes: 32_000 }
+/** The heap that Node.js chooses in a container with 512 MB, and the memory that a map gets there. */
+const CONTAINER = { flags: ['--max-old-space-size=256', '--max-semi-space-size=1'], mapBytes: '26mb' }
+const ACTIVE_USERS = 5
 /** The limit of 100 ms is checked in virtual time. This one only tells a late backup from none. */
 const FORGOTTEN_MS = 2000
 
@@ -39,8 +44,10 @@ const FORGOTTEN_MS = 2000
  * hostile clients, and a server that blocks.
  */
 export async function runScenario(backend: 'hearsay' | 'redis', rounds: number): Promise<Observations> {
-  await using redis = backend === 'redis' ? await PeerServer.start('redis-server') : undefined
-  const seen: Observations = { requests: 0, logouts: 0, problems: [], slowestMs: 0, anonymous: 0 }
+  const limit = ['--maxmemory', CONTAINER.mapBytes, '--maxmemory-policy', 'volatile-lru']
+  await using redis = backend === 'redis' ? await PeerServer.start('redis-server', limit) : undefined
+  const evicted = { byFlood: 0, active: 0, idle: 0 }
+  const seen: Observations = { requests: 0, logouts: 0, problems: [], slowestMs: 0, anonymous: 0, evicted }
   const children: ChildProcess[] = []
   const servers: Server[] = []
   const kills: number[] = []
@@ -50,7 +57,7 @@ export async function runScenario(backend: 'hearsay' | 'redis', rounds: number):
     const child = tracked(
       fork(builtScript('test/interop/sessions/server-process.js'), [backend, address], {
         silent: true,
-        execArgv: [`--max-old-space-size=${ANONYMOUS.heapMiB}`],
+        execArgv: CONTAINER.flags,
       }),
     )
     children.push(child)
@@ -156,19 +163,19 @@ export async function runScenario(backend: 'hearsay' | 'redis', rounds: number):
     await inParallel(100, 300, () => stayLoggedIn(0))
     await get('/block')
   }
-  /** A full map refuses new sessions, so the other users are those who have one. */
-  const fill = async (): Promise<void> => {
-    const change = async (i: number): Promise<void> => {
-      const code = await get(`/remember?url=${'y'.repeat(i % 500)}`, loggedIn[i % USERS])
-      if (code !== null) seen.problems.push(`a user could not change a session: ${JSON.stringify(code)}`)
+  const countLoggedOut = async (users: readonly object[]): Promise<number> =>
+    (await Promise.all(users.map((user) => get('/me', user)))).filter((name) => name !== 'asha').length
+  /** Creates anonymous sessions. After every twenty, another user logs in, and `meanwhile` runs. */
+  const fill = async (returnsCookies: boolean, meanwhile: (user: object) => Promise<void>): Promise<void> => {
+    const remember = async (bytes: number, user: object): Promise<void> => {
+      const code = await get(`/remember?bytes=${bytes}`, user)
+      if (code !== null) seen.problems.push(`a session could not be saved: ${String(code)}`)
     }
-    const codes = new Set<unknown>([null, 'ERR_STORE_FULL'])
-    let i = 0
     await inParallel(20, ANONYMOUS.count, async () => {
-      const code = await get(`/remember?url=${ANONYMOUS.url}`)
-      if (code === null) seen.anonymous++
-      if (!codes.has(code)) seen.problems.push(`a new session failed with ${String(code)}`)
-      if (++i % 20 === 0) await Promise.all([change(i / 20), stayLoggedIn(i / 20)])
+      const [client, user, i] = [{}, {}, seen.anonymous++]
+      await remember((i % 2) * ANONYMOUS.bytes, client)
+      if (returnsCookies) await get('/me', client)
+      if (i % 20 === 0) await get('/login', user).then(() => remember(i % 500, user).then(() => meanwhile(user)))
     })
   }
   const stop = new AbortController()
@@ -188,10 +195,15 @@ export async function runScenario(backend: 'hearsay' | 'redis', rounds: number):
     await attack()
     stop.abort()
     await load
-    await fill()
+    for (let i = 0; i < USERS; i++) await stayLoggedIn(i)
+    await fill(false, async (user) => void loggedIn.push(user))
+    evicted.byFlood = await countLoggedOut(loggedIn)
+    const active = loggedIn.splice(-ACTIVE_USERS)
+    await sleep(1100) // Redis measures idleness in seconds
+    await fill(true, (user) => countLoggedOut([user, ...active]).then((count) => void (evicted.active += count)))
+    evicted.idle = await countLoggedOut(loggedIn)
     if (servers.some(({ child }) => (child.exitCode ?? child.signalCode) !== null))
       seen.problems.push('a server has died')
-    for (let i = 0; i < USERS; i++) await stayLoggedIn(i)
     for (const user of loggedOut) await expectUser(user, null, 'a logout was undone later')
     return seen
   } finally {

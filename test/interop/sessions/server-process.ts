@@ -49,7 +49,7 @@ app.use(
 )
 app.get('/login', (request, response) => void response.json(Object.assign(request.session, { user: 'asha' }).user))
 app.get('/remember', ({ query, session: current }, response) => {
-  Object.assign(current, { returnTo: query['url'] })
+  Object.assign(current, { returnTo: 'x'.repeat(Number(query['bytes'])) })
   current.save((error?: { code: string }) => response.json(error?.code ?? null))
 })
 app.get('/logout', (request, response, next) =>

@@ -7,7 +7,7 @@ const ROUNDS = { small: 1, full: 3 }
 const SEEDS = { small: 3, full: 12 }
 const MAX_WAIT_MS = 250
 
-/** Runs express-session and express-rate-limit on three processes. Redis is the control, and is never killed. */
+/** Runs express-session and express-rate-limit on three processes with small heaps. Redis is the control, and is never killed. */
 export const check: Check = {
   name: 'sessions',
   title: 'sessions and rate limits survive a rolling deploy, kill -9, hostile clients and a server that blocks',
@@ -25,11 +25,22 @@ export const check: Check = {
     if (findPeer('redis-server') === undefined) return report.skip(missingPeer('redis-server'))
     for (const backend of ['redis', 'hearsay'] as const) {
       report.progress(backend)
-      const { requests, logouts, slowestMs, anonymous, problems } = await runScenario(backend, ROUNDS[size])
+      const { requests, logouts, slowestMs, anonymous, evicted, problems } = await runScenario(backend, ROUNDS[size])
       report.figure(`requests (${backend})`, requests)
       report.figure(`logouts (${backend})`, logouts)
       report.figure(`slowest request (${backend})`, slowestMs, 'ms')
       report.figure(`anonymous sessions (${backend})`, anonymous)
+      report.figure(`users logged out by a client without cookies (${backend})`, evicted.byFlood)
+      report.figure(`idle users logged out by a client with cookies (${backend})`, evicted.idle)
+      report.figure(`requests of active users that it has logged out (${backend})`, evicted.active)
+      report.expect(evicted.idle > 0, `${backend}: the anonymous client has not filled the memory`)
+      // Redis cannot tell a user from a client that never returns, so it shows that the flood is large enough to do harm.
+      if (backend === 'redis') report.expect(evicted.byFlood > 0, 'redis: the flood has logged nobody out')
+      else
+        report.expect(
+          evicted.byFlood + evicted.active === 0,
+          `the wrong users were logged out: ${JSON.stringify(evicted)}`,
+        )
       report.expect(logouts > 0, `${backend}: no logout has run`)
       report.expect(
         problems.length === 0,

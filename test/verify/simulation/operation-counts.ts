@@ -31,7 +31,7 @@ const RECORDED = {
   'map read': { datagrams: 0, writes: 1.55, bytes: 69, timers: 1.13 },
   'map write of 1 KiB': { datagrams: 0, writes: 4.66, bytes: 2212, timers: 2.13 },
   'burst of 64 map reads': { datagrams: 0, writes: 14.12, bytes: 1460, timers: 51.54 },
-  'web request with a rate limit and a session': { datagrams: 0, writes: 5.04, bytes: 341, timers: 3.63 },
+  'web request with a rate limit and a session': { datagrams: 0, writes: 5.04, bytes: 384, timers: 3.63 },
   'cache invalidation': { datagrams: 14, writes: 0, bytes: 1051, timers: 2 },
   'store write of 1 KiB': { datagrams: 0, writes: 8.6, bytes: 7746, timers: 3.71 },
 } satisfies Record<string, Counts>

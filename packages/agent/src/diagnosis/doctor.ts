@@ -68,6 +68,7 @@ const OWN_CHECKS: Readonly<Record<string, string>> = {
   ERR_LOCKED_OUT: 'ready',
   ERR_EXPECTED_TOO_LOW: 'voters',
   ERR_NO_BACKUP: 'backups',
+  ERR_STORE_FULL: 'memory',
   ERR_BUSY: 'ring keys',
   ERR_DISK_FULL: 'disk',
   ERR_CORRUPT: 'disk',

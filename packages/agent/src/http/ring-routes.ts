@@ -2,7 +2,7 @@ import { setImmediate as yieldToEventLoop, setTimeout as sleep } from 'node:time
 import type { FastifyInstance } from 'fastify'
 import type { HearsayNode } from 'hearsay'
 import {
-  backupsOf,
+  holdersOf,
   deleteMapKey,
   describeRings,
   LIMITS,
@@ -167,11 +167,10 @@ async function findOwners(node: HearsayNode, query: InferOutput<typeof ownersQue
   const { key, count } = query
   const ring = await findRing(node, query.name)
   const { placement, silent } = ring
-  const shard = shardOf(key)
-  const ranking = placement.owners(shard, Number(count)).map(({ name }) => name)
-  const backups = backupsOf(ring, key)
-  const others = backups.length > 0 ? ('backup' as const) : ('replica' as const)
-  const owners = (backups.length > 0 ? [...ranking.slice(0, 1), ...backups] : ranking).map((name, i) => ({
+  const isMap = ring.name.startsWith('map:')
+  const names = isMap ? holdersOf(ring, key) : placement.owners(shardOf(key), Number(count)).map(({ name }) => name)
+  const others = isMap ? ('backup' as const) : ('replica' as const)
+  const owners = names.map((name, i) => ({
     name,
     zone: node.member(name)?.zone ?? null,
     role: i === 0 ? ('owner' as const) : others,

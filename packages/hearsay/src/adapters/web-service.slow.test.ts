@@ -3,7 +3,7 @@ import session from 'express-session'
 import { Keyv } from 'keyv'
 import { describe, expect, it } from 'vitest'
 import { KEYS, type Member, start } from '../../../../test/features/sharded-map/cluster.ts'
-import { shardOf } from '../core/placement.ts'
+import { shardOf } from '../features/sharded-map/protocol/shards.ts'
 import { decodeStructured, encodeStructured } from '../plugin-api.ts'
 import { shardedMap } from '../plugins.ts'
 import { VirtualHost } from '../testing/virtual-host.ts'
@@ -164,13 +164,63 @@ describe('the session store', () => {
     host.maxHeapBytes = 10_000_000
     node.shardedMap('limits')
     const store = new SessionStore(map)
-    await net.settle(store.set('id', fresh()))
-    const save = (_: unknown, i: number): Promise<unknown> =>
-      new Promise((resolve) => store.set(`${i}`, fresh({ returnTo: 'x'.repeat(1900) }), resolve))
-    const errors = await net.settle(Promise.all(Array.from({ length: 2000 }, save)))
-    expect(errors.filter((error) => error === null).length).toBeCloseTo(455, -2)
-    expect(errors).toContainEqual(expect.objectContaining({ code: 'ERR_STORE_FULL' }))
+    await net.settle(store.set('id', fresh()).then(() => store.get('id')))
+    const save = (_: unknown, i: number): Promise<unknown> => store.set(`${i}`, fresh({ returnTo: 'x'.repeat(1900) }))
+    await net.settle(Promise.all(Array.from({ length: 2000 }, save)))
+    expect(statsOf({ node, map, warnings: [] })['bytes']).toBeCloseTo(1e6, -4)
     await net.settle(store.set('id', fresh({ cart: 'x'.repeat(10_000) })))
+    expect(await net.settle(store.get('id'))).toHaveProperty('cart')
+  })
+
+  it('keeps no request waiting for a renewal, and renews a session of a month a few times a day', async () => {
+    const { net, members, all } = await start(3, {}, 1, { latency: 10 })
+    const stores = members.map(({ map }) => new SessionStore(map))
+    const store = stores[0] as SessionStore
+    await all((key) => store.set(key, lasting(720 * HOUR_MS)).then(() => store.get(key)))
+    const versions = (): Promise<unknown[]> => all(async (key) => (await members[1].map.getEntry(key))?.version)
+    for (const [hours, isRenewed] of [
+      [3, false],
+      [1, true],
+      [24, true],
+    ] as const) {
+      const before = await versions()
+      await net.fastForward(hours * HOUR_MS)
+      const sessions = await all((key) => load(store, key))
+      const startedAt = net.now
+      await all((key) => store.touch(key, sessions[KEYS.indexOf(key)] as object))
+      expect(net.now - startedAt).toBeLessThan(1)
+      await all((key) => store.get(key))
+      expect(net.now - startedAt).toBeLessThan(25)
+      await net.advance(1100)
+      expect(new Set((await versions()).map((version, i) => version !== before[i]))).toEqual(new Set([isRenewed]))
+    }
+  })
+
+  it.each([0.4, 0.7, 0.99, 1.5, 50])(
+    'ends no session early if a server crashes after a request at %d%%',
+    async (share) => {
+      const { net, members, all } = await start(3)
+      const [crashing, other] = members.map(({ map }) => new SessionStore(map)) as [SessionStore, SessionStore]
+      await all((key) => other.set(key, lasting(HOUR_MS)))
+      await net.fastForward((share / 100) * HOUR_MS)
+      const requestedAt = net.now
+      await all((key) => request(crashing, key))
+      await net.advance(20)
+      net.crash(members[0].node)
+      await net.advance(20_000)
+      await net.fastForward(requestedAt + HOUR_MS - net.now - 50)
+      expect(await all((key) => other.get(key))).not.toContain(null)
+    },
+  )
+
+  it('lets no renewal from a batch undo a save that has shortened the session', async () => {
+    const { net, members } = await start(2)
+    const [a, b] = members.map(({ map }) => new SessionStore(map)) as [SessionStore, SessionStore]
+    await net.settle(a.set('id', lasting(HOUR_MS)))
+    await net.fastForward(0.007 * HOUR_MS)
+    await net.settle(request(a, 'id').then(() => b.set('id', lasting(5000))))
+    await net.advance(6000)
+    expect(await net.settle(a.get('id'))).toBeNull()
   })
 
   it('takes ids of any length', async () => {
@@ -200,6 +250,22 @@ describe('a slow server', () => {
     for (const key of KEYS) void writer.map.set(key, 1)
     expect(new Set(await all((key) => map.get(key)))).toEqual(new Set([1]))
     expect(net.now - startedAt).toBeLessThan(250)
+  })
+
+  // regression: reads-wait-for-a-slow-server-while-another-joins
+  it.each([1, 0])('delays no read while a member with weight %i joins', async (weight) => {
+    const { net, members, add, all } = await start(3, {}, 1, { latency: 0.5 })
+    const [slow, { map }] = members
+    await all((key) => map.set(key, 1))
+    await net.advance(200)
+    net.block(slow.node, 3000)
+    await add({ weight })
+    for (let round = 0; round < 4; round++) {
+      await net.advance(400)
+      const startedAt = net.now
+      expect(new Set(await all((key) => map.get(key)))).toEqual(new Set([1]))
+      expect(net.now - startedAt).toBeLessThan(250)
+    }
   })
 
   it('delays no read of a session whose change is waiting for it', async () => {

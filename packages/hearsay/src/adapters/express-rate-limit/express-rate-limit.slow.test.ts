@@ -28,10 +28,34 @@ it('counts across members for one window, and never below zero', async () => {
   await net.settle(steps())
 })
 
-it('refuses a prefix that another limiter counts under', async () => {
-  const map = (await virtualNetwork({ plugins: [shardedMap()] }).createNode()).shardedMap('limits')
-  expect(new RateLimitStore(map).prefix).toBe('limits:|')
-  expect(() => new RateLimitStore(map)).toThrow(/give each its own/)
+// regression: rebuilt-limiter-fails-every-request
+it.each(['a map', 'a promise'])(
+  'shares the counts of limiters with the same prefix and window, given %s',
+  async (given) => {
+    const net = virtualNetwork({ plugins: [shardedMap()] })
+    const map = (await net.createNode()).shardedMap('limits')
+    for (const count of [1, 2, 3]) {
+      const store = new RateLimitStore(given === 'a map' ? map : Promise.resolve(map))
+      store.init({ windowMs: 60_000 })
+      expect((await net.settle(store.increment('ip'))).totalHits).toBe(count)
+    }
+  },
+)
+
+it('warns if a store that had a promise shares its prefix with another window, and keeps the longer one', async () => {
+  const net = virtualNetwork({ plugins: [shardedMap()] })
+  const node = await net.createNode()
+  const warnings: string[] = []
+  node.on('warning', ({ message }) => warnings.push(message))
+  const [, short] = [900_000, 1000].map((windowMs) => {
+    const store = new RateLimitStore(Promise.resolve(node.shardedMap('limits')))
+    store.init({ windowMs })
+    return store
+  }) as [RateLimitStore, RateLimitStore]
+  await net.settle(short.get('ip').then(() => short.increment('ip')))
+  await net.advance(5000)
+  expect((await net.settle(short.increment('ip'))).totalHits).toBe(2)
+  expect(warnings).toEqual([expect.stringContaining('its own store and prefix')])
 })
 
 it('counts keys that are too long for a map, such as tokens', async () => {
@@ -44,13 +68,13 @@ it('counts keys that are too long for a map, such as tokens', async () => {
   expect(await net.settle(store.get(key))).toBeUndefined()
 })
 
-it('refuses a prefix that a limiter of the other build counts under', async () => {
+it('refuses a prefix that a limiter of the other build has with another window', async () => {
   const map = (await virtualNetwork({ plugins: [shardedMap()] }).createNode()).shardedMap('limits')
   const other = createRequire(import.meta.url)('hearsay/express-rate-limit') as {
     RateLimitStore: typeof RateLimitStore
   }
-  expect(new other.RateLimitStore(map).prefix).toBe('limits:|')
-  expect(() => new RateLimitStore(map)).toThrow(/give each its own/)
+  new other.RateLimitStore(map).init({ windowMs: 1000 })
+  expect(() => new RateLimitStore(map).init({ windowMs: 2000 })).toThrow(/its own store and prefix/)
 })
 
 it('refuses a second limiter with another window, and keeps the longer one', async () => {

@@ -1,17 +1,12 @@
 /** hearsay/express-rate-limit: a store for express-rate-limit and express-slow-down, without Redis. */
 import { badOption } from 'hearsay-common'
-import {
-  Limiter,
-  type LimiterOptions,
-  type ShardedMap,
-  type ShardedMapSource,
-  type Sum,
-} from '../../features/sharded-map/index.ts'
+import { Limiter, type LimiterOptions, type ShardedMapSource, type Sum } from '../../features/sharded-map/index.ts'
 
 export type { LimiterOptions } from '../../features/sharded-map/index.ts'
 
-/** Holds the prefixes that are in use on a map. The CommonJS and the ESM build share this symbol. */
-const PREFIXES = Symbol.for('hearsay.rateLimitPrefixes')
+/** Holds the longest window of each prefix on a map. The CommonJS and the ESM build share this symbol. */
+const WINDOWS = Symbol.for('hearsay.rateLimitWindows')
+const CONFLICT = 'rate limiters with different windows share their counts: give each limiter its own store and prefix'
 /** The number of stores that have got a promise, and so could not know their map's name. */
 let promises = 0
 
@@ -36,24 +31,29 @@ export class RateLimitStore {
   /** Tells express-rate-limit that two stores with different maps or prefixes count separately. */
   readonly prefix: string
   readonly #limiter: Limiter
-  #windowMs: number | undefined
+  /** The window of each prefix. It is the map's own table once the map is there. */
+  #windows = new Map<string, number>()
 
   /**
    * @param map - A map for rate limiters only, or a promise of it.
-   * @throws {HearsayError} `ERR_BAD_OPTION`, also if another store on the map has the same prefix.
+   * @throws {HearsayError} `ERR_BAD_OPTION`
    */
   constructor(map: ShardedMapSource, options: LimiterOptions = {}) {
-    this.#limiter = new Limiter(map, options, '', (open) => takePrefix(open, options.prefix ?? ''))
+    this.#limiter = new Limiter(map, options, '', (open) => {
+      const own = this.#windows
+      if (!(WINDOWS in open)) Object.defineProperty(open, WINDOWS, { value: new Map() })
+      this.#windows = Reflect.get(open, WINDOWS) as Map<string, number>
+      for (const windowMs of own.values()) if (!this.#setWindow(windowMs)) open.warn('ERR_BAD_OPTION', CONFLICT)
+    })
     this.prefix = `${'name' in map ? map.name : `promise ${++promises}`}:${this.#limiter.prefix}|`
   }
 
-  /** Called by express-rate-limit. @throws {HearsayError} `ERR_BAD_OPTION` for a second limiter with another window. */
+  /**
+   * Called by express-rate-limit. Limiters with the same prefix share their counts, as with Redis.
+   * @throws {HearsayError} `ERR_BAD_OPTION` if another limiter with this prefix has another window.
+   */
   init(options: { readonly windowMs: number | string }): void {
-    const windowMs = Number(options.windowMs) // it may come from an environment variable
-    const earlierMs = this.#windowMs ?? windowMs
-    this.#windowMs = Math.max(earlierMs, windowMs) // the error below may only be logged, so neither limit must weaken
-    if (!Object.is(earlierMs, windowMs))
-      throw badOption('rate limiters with different windows share a store: give each limiter its own store and prefix')
+    if (!this.#setWindow(Number(options.windowMs))) throw badOption(CONFLICT) // it may come from an environment variable
   }
 
   async get(key: string | number): Promise<RateLimitInfo | undefined> {
@@ -62,7 +62,7 @@ export class RateLimitStore {
   }
 
   increment(key: string | number): Promise<RateLimitInfo> {
-    return this.#limiter.add(key, 1, this.#windowMs ?? 60_000).then(infoOf)
+    return this.#limiter.add(key, 1, this.#windows.get(this.#limiter.prefix) ?? 60_000).then(infoOf)
   }
 
   /** Takes one request back. The count stays at 0 if its window has ended meanwhile. */
@@ -79,14 +79,13 @@ export class RateLimitStore {
   resetAll(): Promise<void> {
     return this.#limiter.resetAll()
   }
-}
 
-function takePrefix(map: ShardedMap, prefix: string): void {
-  if (!(PREFIXES in map)) Object.defineProperty(map, PREFIXES, { value: new Set() })
-  const taken = Reflect.get(map, PREFIXES) as Set<string>
-  if (taken.has(prefix))
-    throw badOption(`another rate limiter has the prefix "${prefix}" on map "${map.name}": give each its own`, 'prefix')
-  taken.add(prefix)
+  /** Returns false in a conflict. That may only be logged, so the longer window applies, and neither limit weakens. */
+  #setWindow(windowMs: number): boolean {
+    const earlierMs = this.#windows.get(this.#limiter.prefix) ?? windowMs
+    this.#windows.set(this.#limiter.prefix, Math.max(earlierMs, windowMs))
+    return Object.is(earlierMs, windowMs)
+  }
 }
 
 function infoOf({ value, ttlMs }: Sum): RateLimitInfo {

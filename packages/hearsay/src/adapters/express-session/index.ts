@@ -2,7 +2,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { nextTick } from 'hearsay-common/node'
 import { type Session, type SessionData, Store } from 'express-session'
-import { BoundedMap, checkOptions, errorMessage, numbers } from 'hearsay-common'
+import { BoundedMap, checkOptions, copyString, errorMessage, numbers } from 'hearsay-common'
 import {
   type CallOptions,
   CONDITIONS,
@@ -14,6 +14,7 @@ import {
   MAX_TTL_MS,
   OPERATIONS,
   type OpenShardedMap,
+  type Operation,
   type ShardedMapSource,
   SLOW_MS,
   STORE_TIMEOUT,
@@ -46,6 +47,8 @@ interface Stored {
   readonly maxAge: unknown
   /** The earliest time at which the session ends, on the map's clock, or -Infinity if it may never have been saved. */
   readonly endsAt: number
+  /** The version of its entry, if it was loaded. */
+  readonly version?: number | undefined
   /** The cookie's `expires` when it was loaded, by `Date.now()`. */
   readonly cookieExpiry?: number | undefined
 }
@@ -60,10 +63,10 @@ interface AnySession extends Partial<SessionData> {
 }
 
 const DAY_MS = 86_400_000
-/** A session lasts this much longer than it must, and is renewed when half of that is used up. */
-const SLACK = { share: 0.01, maxMs: 60_000 } as const
-/** How long a request waits for a renewal, which then continues without it. */
-const RENEWAL_MS = 50
+/** A session lasts this share longer than it must, and is renewed when half of that is used up. */
+const SLACK = 0.01
+/** A renewal that is not needed yet waits this long for others. */
+const BATCH_MS = 1000
 /**
  * The key of a session that has ended stays for this long, and only requests that were already running can renew it. So a
  * session that was loaded is saved only if its key exists, however long ago a logout has removed that.
@@ -77,9 +80,9 @@ const MAX_COOKIE_IDS = 4096
 const RULES = { ttlMs: numbers(1, MAX_TTL_MS), disableTouch: 'boolean', timeoutMs: STORE_TIMEOUT } as const
 
 /**
- * Keeps sessions in a sharded map, as JSON. A request that only reads its session asks any member that has it, and renews
- * its TTL at most twice per 1% of its lifetime, or twice a minute. A request that was running during a logout cannot save the
- * session again. Each method takes a callback, or else returns a promise.
+ * Keeps sessions in a sharded map, as JSON. A request that only reads its session asks any member that has it, and never
+ * waits for the renewal of its TTL. A request that was running during a logout cannot save the session again. A full map evicts
+ * the sessions whose cookie has never come back, and then the least recently used. Each method takes a callback, or else returns a promise.
  *
  * @example
  * const { default: session } = await import('express-session')
@@ -96,6 +99,12 @@ export class SessionStore extends Store {
   readonly #stored = new WeakMap<object, Stored>()
   /** The ids that express-session has generated for cookies without a session, each with the cookie's id. */
   readonly #cookieIds = new BoundedMap<string, string>(MAX_COOKIE_IDS)
+  /** The ids that clients have lately sent back, and those that have replaced them in `regenerate()`. */
+  readonly #returned = new BoundedMap<string, true>(MAX_COOKIE_IDS)
+  /** When each session will end whose renewal is on its way. */
+  readonly #renewing = new Map<string, number>()
+  /** The renewals that wait for the next batch. */
+  readonly #batch = new Map<string, Operation>()
   /** In a request whose session may be on a member that is away: its id. Fastify's logout destroys only a new one. */
   readonly #missed = new AsyncLocalStorage<string>()
   /** How long a session that only the other side of a partition has may still last. */
@@ -105,7 +114,7 @@ export class SessionStore extends Store {
   constructor(map: ShardedMapSource, options: SessionStoreOptions = {}) {
     super()
     const { ttlMs = DAY_MS, disableTouch = false, timeoutMs } = checkOptions(options, RULES)
-    this.#source = new StoreMap(map, 'session store', timeoutMs, ({ service }) => void (service.hasSessions = true))
+    this.#source = new StoreMap(map, 'session store', timeoutMs, ({ holder }) => void (holder.hasSessions = true))
     this.#ttlMs = this.#longestTtlMs = ttlMs
     this.#disableTouch = disableTouch
     this.#limits = { timeoutMs, failsFast: true }
@@ -134,10 +143,11 @@ export class SessionStore extends Store {
   get<Data = SessionData>(id: string): Promise<Data | null>
   get<Data = SessionData>(id: string, callback: SessionCallback<Data | null>): void
   get(id: string, callback?: SessionCallback<SessionData | null>): Promise<SessionData | null> | undefined {
-    const onLoaded: typeof callback = (error, session) =>
-      session === null && this.#map.mayLackKeys
-        ? this.#missed.run(id, () => callback?.(error, session))
-        : callback?.(error, session)
+    const onLoaded: typeof callback = (error, session) => {
+      if (session && !this.#returned.has(id)) this.#returned.set(copyString(String(id)), true)
+      if (session === null && this.#map.mayLackKeys) this.#missed.run(id, () => callback?.(error, session))
+      else callback?.(error, session)
+    }
     return this.#run(() => this.#load(keyOf(id), true), callback && onLoaded)
   }
 
@@ -229,7 +239,8 @@ export class SessionStore extends Store {
       const cookieId = request.sessionID
       const isUnknown = !('session' in request)
       generate.call(this, request)
-      if (cookieId && isUnknown) this.#cookieIds.set(request.sessionID as string, cookieId)
+      if (cookieId && this.#returned.has(cookieId)) this.#returned.set(request.sessionID as string, true)
+      if (cookieId && isUnknown) this.#cookieIds.set(request.sessionID as string, copyString(cookieId))
     }
     Object.defineProperty(this, 'generate', {
       get: () => observed,
@@ -251,13 +262,14 @@ export class SessionStore extends Store {
 
   async #load(key: string, isForClient = false): Promise<SessionData | null> {
     const now = this.#map.now()
-    const entry = await this.#map.peek(key, this.#limits)
+    const renewedUntil = this.#renewing.get(key) ?? -Infinity
+    const entry = await this.#map.peek(key, this.#limits, isForClient)
     const text = entry?.value as string
     if (entry === undefined || text === GENERATION_MARK) return null
     const session = parse(text)
     const { cookie } = session
     const { expires, originalMaxAge: maxAge } = cookie ?? {}
-    const leftMs = entry.ttlMs - GRACE_MS
+    const leftMs = entry.ttlMs > GRACE_MS ? entry.ttlMs - GRACE_MS : renewedUntil - now
     if (leftMs <= 0) {
       if (isForClient) this.#expire(key, entry.version).catch(() => {}) // the key also expires by itself
       return null
@@ -269,7 +281,15 @@ export class SessionStore extends Store {
       cookieExpiry = Date.now() + leftMs
       Object.assign(cookie, { expires: new Date(cookieExpiry).toISOString() })
     }
-    this.#stored.set(session, { key, text, expires, maxAge, endsAt: now + leftMs - 1, cookieExpiry })
+    this.#stored.set(session, {
+      key,
+      text,
+      expires,
+      maxAge,
+      endsAt: now + leftMs - 1,
+      version: entry.version,
+      cookieExpiry,
+    })
     return session as SessionData
   }
 
@@ -300,7 +320,7 @@ export class SessionStore extends Store {
     const isUnmodified = mayRenew && typeof session.isModified === 'function' && !session.isModified()
     const current = isUnmodified ? await this.#load(key) : mayRenew && 'req' in session ? session : null
     if (current !== null && isUnchanged(this.#storedFor(key, current), session, text))
-      if ((await this.#renew(key, current, lifeMs, this.#ttlOf(session, lifeMs))) !== false) return
+      return this.#renew(key, current, lifeMs, this.#ttlOf(session, lifeMs))
     const isSaved = await (lifeMs < 1 ? this.#destroy(key, prefix) : this.#write(id, session, text, lifeMs, prefix))
     if (!isSaved && expected !== undefined)
       throw Object.assign(new Error('the session has expired, or has been destroyed or regenerated'), {
@@ -318,7 +338,10 @@ export class SessionStore extends Store {
     // `genid` may return the id of a destroyed session. But once the client has the new cookie, it can have logged out.
     const ifNew = 'req' in session && session.req?.res?.headersSent !== true ? 'always' : 'notDestroyed'
     const condition = CONDITIONS[endsAt > -Infinity || isFromCookie(session, id) ? 'present' : ifNew]
-    const operation = { type: OPERATIONS.save, condition, ttlMs, argument: this.#map.encode(text), prefix }
+    const isUsed = [id, ...cookiesOf(session).map((value) => value.split('.', 1)[0])].some((one) =>
+      this.#returned.has(one as string),
+    )
+    const operation = { type: OPERATIONS.save, condition, ttlMs, argument: this.#map.encode(text), prefix, isUsed }
     this.#stored.set(session, saving)
     const isSaved = await this.#map.change(key, operation, this.#limits)
     const isFrameworks = 'req' in session || session.isModified !== undefined
@@ -335,23 +358,38 @@ export class SessionStore extends Store {
     const { endsAt = -Infinity } = this.#storedFor(key, loaded) ?? {}
     if (endsAt === -Infinity) return this.#load(key).then((found) => found && this.#touch(key, session, found))
     const ttlMs = this.#ttlOf(session, lifeMs)
-    if (endsAt - this.#map.now() < ttlMs - GRACE_MS + DRIFT_MS) return this.#renew(key, loaded, lifeMs, ttlMs)
+    if (endsAt - this.#map.now() < ttlMs - GRACE_MS + DRIFT_MS) return void this.#renew(key, loaded, lifeMs, ttlMs)
     return this.#map.change(key, { type: OPERATIONS.expire, condition: CONDITIONS.always, ttlMs }, this.#limits)
   }
 
-  /** Returns undefined if the session lasts long enough. Resolves with false if it is known to be gone. */
-  #renew(key: string, loaded: object, lifeMs: number, ttlMs: number): Promise<boolean> | undefined {
+  /**
+   * Starts a renewal, unless the session lasts long enough. If it will last for `lifeMs` even without one, the renewal goes with
+   * the next batch, because a crash that loses it cannot end the session early.
+   */
+  #renew(key: string, loaded: object, lifeMs: number, ttlMs: number): void {
+    const { endsAt = -Infinity, version } = this.#storedFor(key, loaded) ?? {}
+    const now = this.#map.now()
     const minTtlMs = (lifeMs + GRACE_MS + ttlMs) / 2
-    if ((this.#storedFor(key, loaded)?.endsAt ?? 0) + GRACE_MS - this.#map.now() >= minTtlMs) return undefined
-    const operation = { type: OPERATIONS.renew, condition: CONDITIONS.always, ttlMs, argument: minTtlMs }
-    let exists = true
-    const renewal = this.#map
-      .change(key, operation, { timeoutMs: MAX_TIMEOUT_MS })
-      .then((isPresent) => (exists = isPresent))
-    renewal.catch((error: unknown) =>
-      this.#map.warn('ERR_TIMEOUT', `a session was not renewed: ${errorMessage(error)}`),
-    )
-    return this.#map.waitAtMost(RENEWAL_MS, renewal).then(() => exists)
+    if (Math.max(endsAt, this.#renewing.get(key) ?? -Infinity) + GRACE_MS - now >= minTtlMs) return
+    const renewal = { type: OPERATIONS.renew, condition: CONDITIONS.always, ttlMs, argument: minTtlMs }
+    if (version === undefined || endsAt - now < lifeMs + BATCH_MS) return this.#sendRenewal(key, renewal)
+    if (this.#batch.size === 0) this.#map.schedule(BATCH_MS, () => this.#sendBatch())
+    // The version keeps it from undoing a save that has shortened the session meanwhile.
+    this.#batch.set(key, { ...renewal, condition: version, ttlMs: ttlMs - BATCH_MS })
+  }
+
+  #sendBatch(): void {
+    for (const [key, renewal] of this.#batch) this.#sendRenewal(key, renewal)
+    this.#batch.clear()
+  }
+
+  #sendRenewal(key: string, renewal: Operation): void {
+    const endsAt = this.#map.now() + renewal.ttlMs - GRACE_MS
+    if (renewal.condition === CONDITIONS.always) this.#renewing.set(key, endsAt)
+    this.#map
+      .change(key, renewal, { timeoutMs: MAX_TIMEOUT_MS })
+      .catch((error: unknown) => this.#map.warn('ERR_TIMEOUT', `a session was not renewed: ${errorMessage(error)}`))
+      .finally(() => this.#renewing.get(key) === endsAt && this.#renewing.delete(key))
   }
 
   #destroy(key: string, prefix?: string): Promise<boolean> {
@@ -378,7 +416,7 @@ export class SessionStore extends Store {
   #ttlOf(session: AnySession, lifeMs: number): number {
     const isFixed =
       this.#disableTouch || (typeof session.cookie?.originalMaxAge !== 'number' && expiryOf(session) !== undefined)
-    const slackMs = isFixed ? 0 : Math.min(SLACK.share * lifeMs, SLACK.maxMs)
+    const slackMs = isFixed ? 0 : SLACK * lifeMs
     const ttlMs = Math.min(Math.ceil(lifeMs + slackMs + GRACE_MS), MAX_TTL_MS)
     if (ttlMs > this.#longestTtlMs) this.#longestTtlMs = ttlMs
     return ttlMs

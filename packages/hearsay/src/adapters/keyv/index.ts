@@ -19,8 +19,8 @@ import {
 /** Options for {@link KeyvStore}. */
 export interface KeyvStoreOptions {
   /**
-   * Whether a full map makes room by evicting old entries. With `false` it refuses the write, as a list of revoked tokens
-   * needs. Default: `true`.
+   * Whether a full map makes room by evicting entries: first those that nobody has read, and then the least recently used. With
+   * `false` it refuses the write, as a list of revoked tokens needs. Default: `true`.
    */
   readonly evict?: boolean | undefined
   /** How long an operation may take, in milliseconds. Default: 30,000. */
@@ -85,7 +85,7 @@ export class KeyvStore {
   }
 
   async get<Value>(key: string): Promise<Value | undefined> {
-    return (await this.#read(fitKey(key)))?.[1] as Value | undefined
+    return (await this.#read(fitKey(key), true))?.[1] as Value | undefined
   }
 
   /** @param ttlMs - Default: no expiry. */
@@ -136,15 +136,15 @@ export class KeyvStore {
     const map = await this.#map.use(async (open) => open)
     map.assertReachable()
     for await (const key of map.keys({ timeoutMs: this.#limits.timeoutMs })) {
-      const entry = key.startsWith(this.#prefix) ? await this.#read(key.slice(this.#prefix.length)) : undefined
+      const entry = key.startsWith(this.#prefix) ? await this.#read(key.slice(this.#prefix.length), false) : undefined
       if (entry !== undefined) yield entry as [string, Awaited<Value>]
     }
   }
 
   /** A long key is stored with its value. */
-  async #read(fitted: string): Promise<[key: string, value: unknown] | undefined> {
+  async #read(fitted: string, isUse: boolean): Promise<[key: string, value: unknown] | undefined> {
     try {
-      const entry = await this.#map.use((map) => map.peek(this.#prefix + fitted, this.#limits))
+      const entry = await this.#map.use((map) => map.peek(this.#prefix + fitted, this.#limits, isUse))
       if (entry === undefined || !fitted.startsWith(HASHED)) return entry && [fitted, entry.value]
       return (typeof entry.value === 'string' ? JSON.parse(entry.value) : entry.value) as [string, unknown]
     } catch (error) {

@@ -156,6 +156,16 @@ export const FAMILIES: readonly MetricFamily[] = [
     byRing('keysWithoutBackup'),
   ),
   gauge('ring_bytes', 'Approximate memory of this node’s keys and backups, by ring.', byRing('bytes')),
+  counter(
+    'ring_evicted_unused_total',
+    'Entries that a full map has evicted before any read, by ring.',
+    byRing('evictedUnused'),
+  ),
+  counter(
+    'ring_evicted_used_total',
+    'Entries that a full map has evicted after a read, by ring.',
+    byRing('evictedUsed'),
+  ),
   counter('ring_losses_total', 'Times that all holders of some keys were gone, by ring.', byRing('losses')),
   gauge(
     'singleton_running',

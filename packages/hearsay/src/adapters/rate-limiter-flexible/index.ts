@@ -12,7 +12,7 @@ export interface RateLimiterHearsayOptions extends IRateLimiterStoreOptions {
   storeClient: ShardedMapSource
   /**
    * How long a request waits for a key's owner that does not answer, in milliseconds, before this process counts by itself.
-   * Default: 150.
+   * With 0, no request waits, and the limit is approximate. Default: 150.
    */
   timeoutMs?: number | undefined
 }

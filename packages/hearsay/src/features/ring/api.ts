@@ -325,6 +325,10 @@ export interface RingStats {
   readonly keysWithoutBackup: number
   /** The approximate memory of this node's keys and backups, in bytes. */
   readonly bytes: number
+  /** The number of sessions or cached values that this node has evicted before any client had read them. */
+  readonly evictedUnused: number
+  /** The number of those that it has evicted although a client had read them. For sessions, each is a user who was logged out. */
+  readonly evictedUsed: number
   /** The number of the map's `loss` events. */
   readonly losses: number
 }

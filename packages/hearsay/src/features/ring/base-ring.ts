@@ -197,6 +197,8 @@ export abstract class BaseRing<
       backupKeys: 0,
       keysWithoutBackup: 0,
       bytes: 0,
+      evictedUnused: 0,
+      evictedUsed: 0,
       losses: 0,
     }
     return { name, owners: placement.candidates.length, weight: self.weight, ...counters, ...none }

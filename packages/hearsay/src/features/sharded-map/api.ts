@@ -35,10 +35,10 @@ export interface ShardedMapOptions<T = unknown> extends Pick<RingOptions, 'weigh
    */
   readonly backups?: number | undefined
   /**
-   * The memory that this node gives to the map's keys and backups, in bytes. Each key counts with its value and 200 bytes.
-   * Writes that need more fail with `ERR_STORE_FULL`, and only a Keyv store evicts. A failover may exceed the limit, and so
-   * may the backups of a burst of writes. Default: a fifth of the JavaScript heap's limit, divided among the maps without
-   * this option, and at most 512 MiB.
+   * The memory that this node gives to the map's keys and backups, in bytes. Each key counts with its value and 200 bytes,
+   * and the index takes up to 2.3 MB. Writes that need more fail with `ERR_STORE_FULL`, except that a session store and a Keyv
+   * store evict. Sessions may exceed the limit by a fifth. A failover may exceed it too, and so may the backups of a burst of
+   * writes. Default: a fifth of the JavaScript heap's limit, divided among the maps without this option, and at most 512 MiB.
    */
   readonly maxBytes?: number | undefined
   /** Closes the map when aborted. */

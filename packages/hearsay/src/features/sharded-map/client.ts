@@ -1,6 +1,5 @@
 import { copyString, HearsayError, randomUint48, Slab } from 'hearsay-common'
 import { Waiters, type WaitOptions } from 'hearsay-common/io'
-import { shardOf } from '../../core/placement.ts'
 import { packTraceContext, type TraceContext } from '../../core/trace-context.ts'
 import { DEFAULT_TIMEOUT_MS, emptyRing, NO_MAJORITY, NOT_JOINED, REQUESTS } from '../ring/index.ts'
 import type { RequestOptions } from '../rpc/index.ts'
@@ -9,10 +8,12 @@ import type { Holder } from './holder.ts'
 import type { MapService } from './map-service.ts'
 import type { Reply } from './protocol/requests.ts'
 import { MAX_COPIED_BYTES, RESULT_MS } from './protocol/shard-copy.ts'
+import { shardOf } from './protocol/shards.ts'
 import {
   type Batch,
   encodeBatch,
   isLazy,
+  isPeek,
   isRead,
   MAX_BATCH,
   OPERATIONS,
@@ -159,8 +160,9 @@ export class MapClient {
       return REQUESTS.trace({ node, ring: ownership.ring, key: '' }, ({ traceContext }) =>
         this.#start(key, operation, options, traceContext),
       )
-    const mayRead = isRead(operation) && options.signal === undefined && !this.#byKey.has(key) && !this.#holder.isCutOff
-    const response = mayRead && ++this.#local < LOCAL_PER_TURN ? this.#service.read(key, operation) : undefined
+    const mayRead =
+      isRead(operation) && options.signal === undefined && !this.#precedes(key, operation) && !this.#holder.isCutOff
+    const response = mayRead && ++this.#local < LOCAL_PER_TURN ? this.#service.readAtOnce(key, operation) : undefined
     return response ?? this.#start(key, operation, options)
   }
 
@@ -197,10 +199,10 @@ export class MapClient {
   #start(key: string, operation: Operation, options: CallOptions, trace?: TraceContext): Promise<Uint8Array> {
     const call = new Call(key, operation, options, trace, this.#holder.context.host.now())
     const { signal } = options
-    const current = options.isUnordered === true ? undefined : this.#byKey.get(key)
+    const current = options.isUnordered === true ? undefined : this.#precedes(key, operation)
     const refusal = options.failsFast === true ? this.checkReachable() : undefined
     if (refusal !== undefined || signal?.aborted === true) this.#end(call, refusal ?? aborted(signal))
-    else if (current === undefined) this.#send(new Request([[call]], undefined), operation.type !== OPERATIONS.peek)
+    else if (current === undefined) this.#send(new Request([[call]], undefined), !isPeek(operation))
     else if ((current.queue?.size ?? 0) >= MAX_QUEUED.perKey || this.#queued >= MAX_QUEUED.total)
       this.#end(call, this.#error('ERR_BUSY', 'was refused, because too many operations are waiting: retry later'))
     else {
@@ -211,6 +213,14 @@ export class MapClient {
     signal?.addEventListener('abort', (call.onAbort = () => this.#cancel(call, aborted(signal))))
     this.#review(call, call.startedAt)
     return call.promise
+  }
+
+  /** Returns the request for which an operation must wait. A `peek` does not wait for renewals, which leave the value as it is. */
+  #precedes(key: string, operation: Operation): Request | undefined {
+    const current = this.#byKey.get(key)
+    if (current === undefined || !isPeek(operation) || !current.operations.every(isRenewal)) return current
+    for (const call of current.queue ?? []) if (!isRenewal(call.operation)) return current
+    return undefined
   }
 
   /** Does what is due for a call that is still waiting, and sets its timer. */
@@ -236,7 +246,7 @@ export class MapClient {
   /** Sends a read to another holder if those that have it are slow. Returns when to check again. */
   #hurry(call: Call, ageMs: number): number {
     if (call.request === undefined) {
-      if (call.operation.type !== OPERATIONS.peek) return SLOW_MS
+      if (!isPeek(call.operation)) return SLOW_MS
       if (ageMs < ORDER_MS) return ORDER_MS - ageMs
       this.#dequeue(call)
       this.#send(new Request([[call]], undefined), false)
@@ -287,18 +297,19 @@ export class MapClient {
   }
 
   /** Returns the owner for a write. A read prefers this node, and then the holders that are not slow. */
-  #choose({ shard, sequence, attempts, refusals }: Request): string | undefined {
+  #choose({ key, shard, sequence, first, attempts, refusals }: Request): string | undefined {
     const { context, shards } = this.#holder
     const owner = context.ownership.placement.owner(shard)?.name
     if (sequence > 0) return attempts.length + refusals.length === 0 ? owner : undefined
     const self = context.ownership.self.name
     const holders = shards.view?.holdersOf(shard) ?? []
+    const ownRank = this.#service.needsOwner(shard, key, first.operation) ? 2 : 3
     let best: string | undefined
     let bestRank = 0
     for (let i = -1; i < holders.length; i++) {
       const name = i < 0 ? owner : holders[i]?.name
       if (name === undefined || refusals.includes(name) || attempts.some(({ member }) => member === name)) continue
-      const rank = name === self ? 3 : this.#isSlow(name) ? 1 : 2
+      const rank = name === self ? ownRank : this.#isSlow(name) ? 1 : 2
       if (rank <= bestRank) continue
       best = name
       bestRank = rank
@@ -471,6 +482,10 @@ function nextBatch(queue: ReadonlySet<Call>, max: number): Call[][] {
     if (typeof operation.argument === 'object') bytes += operation.argument.length
   }
   return groups
+}
+
+function isRenewal({ type }: Operation): boolean {
+  return type === OPERATIONS.renew
 }
 
 function aborted(signal: AbortSignal | undefined): HearsayError {

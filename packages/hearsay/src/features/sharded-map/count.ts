@@ -1,10 +1,12 @@
-import { ByteReader } from 'hearsay-common'
+import { ByteReader, type ByteWriter } from 'hearsay-common'
 import { writerFor } from '../ring/index.ts'
 import { COUNTS, MAX_TTL_MS, type Operation, readTtl, roundTtl, writeTtl } from './wire.ts'
 
 /** `maxBytes` allows one count outside of the map for this many bytes. */
 const BYTES_PER_COUNT = 4096
 const MIN_COUNTS = 1024
+/** A full table treats all counts above this one, and all bans, as equal. */
+const MAX_RANK = 65_536
 
 /** A client's requests in its current window. */
 export interface Count {
@@ -58,9 +60,12 @@ export function sumOf({ value, expiresAt, isBlocked }: Count, now: number): Sum 
   return { value, ttlMs: roundTtl(expiresAt - now), isBlocked }
 }
 
-/** Returns the response to `increment` or `count`. It is empty without a count, and has one byte after a missed deadline. */
-export function encodeSum({ value, expiresAt, isBlocked }: Count, now: number): Uint8Array {
-  const writer = writerFor()
+/** Returns the response to `increment`. */
+export function encodeSum(
+  { value, expiresAt, isBlocked }: Count,
+  now: number,
+  writer: ByteWriter = writerFor(),
+): Uint8Array {
   writer.double(value)
   writeTtl(writer, expiresAt - now)
   writer.byte(Number(isBlocked))
@@ -68,17 +73,38 @@ export function encodeSum({ value, expiresAt, isBlocked }: Count, now: number): 
 }
 
 /** @throws {DecodeError} */
-export function readSum(response: Uint8Array): Sum | undefined {
-  if (response.length === 0) return undefined
-  const reader = new ByteReader(response)
+export function readSum(reader: ByteReader): Sum {
   return { value: reader.double('a sum'), ttlMs: readTtl(reader), isBlocked: reader.byte('a flag') === 1 }
 }
 
-/** The most recently used counts, in two generations. */
-export class RecentCounts<C extends Pick<Count, 'expiresAt'> = Count> {
+/** The response to `count`. */
+export interface Total {
+  /** False if the operation's window had ended, or had been reset. */
+  readonly isCounted: boolean
+  /** The owner's reading of the ring's clock. */
+  readonly time: number
+  readonly sum: Sum | undefined
+}
+
+/** The inverse of {@link readTotal}. */
+export function encodeTotal(isCounted: boolean, time: number, count: Count | undefined, now: number): Uint8Array {
+  const writer = writerFor()
+  writer.byte(Number(isCounted))
+  writer.integer(time)
+  return count === undefined ? writer.toBytes() : encodeSum(count, now, writer)
+}
+
+/** @throws {DecodeError} */
+export function readTotal(response: Uint8Array): Total {
+  const reader = new ByteReader(response)
+  const isCounted = reader.byte('a flag') === 1
+  return { isCounted, time: reader.integer('a time'), sum: reader.isAtEnd ? undefined : readSum(reader) }
+}
+
+/** A bounded table of counts. It forgets the lowest ones first, so a flood of new keys does not free a client that is at its limit. */
+export class RecentCounts<C extends Count = Count> {
   readonly #maxBytes: () => number
-  #young = new Map<string, C>()
-  #old = new Map<string, C>()
+  readonly #counts = new Map<string, C>()
 
   constructor(maxBytes: () => number) {
     this.#maxBytes = maxBytes
@@ -90,15 +116,18 @@ export class RecentCounts<C extends Pick<Count, 'expiresAt'> = Count> {
 
   /** Returns a count whose window has not ended. */
   get(key: string, now: number): C | undefined {
-    const count = this.#young.get(key) ?? this.#old.get(key)
+    const count = this.#counts.get(key)
     return count !== undefined && count.expiresAt > now ? count : undefined
   }
 
-  set(key: string, count: C | undefined): void {
-    if (count === undefined) for (const generation of [this.#young, this.#old]) generation.delete(key)
-    else if (this.#young.set(key, count).size > this.capacity / 2) {
-      this.#old = this.#young
-      this.#young = new Map()
-    }
+  set(key: string, count: C | undefined, now: number): void {
+    const counts = this.#counts
+    if (count === undefined) return void counts.delete(key)
+    const { capacity } = this
+    if (counts.set(key, count).size <= capacity) return
+    for (const [other, { expiresAt }] of counts) if (expiresAt <= now) counts.delete(other)
+    for (let below = 2; counts.size > capacity / 2; below *= 2)
+      for (const [other, { value, isBlocked }] of counts)
+        if (counts.size > capacity / 2 && (below > MAX_RANK || (value < below && !isBlocked))) counts.delete(other)
   }
 }

@@ -1,11 +1,13 @@
-import { ByteReader, copyString } from 'hearsay-common'
-import { shardOf } from '../../core/placement.ts'
+import { ByteReader, copyString, errorMessage } from 'hearsay-common'
 import { type CallOptions, MAX_TIMEOUT_MS, type MapClient } from './client.ts'
-import { applyCount, type Count, RecentCounts, readSum, type Sum, sumOf } from './count.ts'
+import { applyCount, type Count, RecentCounts, readTotal, type Sum, sumOf, type Total } from './count.ts'
 import type { Holder } from './holder.ts'
 import type { MapService } from './map-service.ts'
+import { shardOf } from './protocol/shards.ts'
 import { COUNTS, isLazy, OPERATIONS, type Operation, plain, readTtl } from './wire.ts'
 
+/** How often a process sends the differences for which no request has waited, in milliseconds. */
+const SYNC_MS = 250
 /** How a process asks a key's backup for the count from which it continues. */
 const ASK_BACKUP: CallOptions = { timeoutMs: 25, isUnordered: true }
 /** A backup may lack the counts of this many milliseconds before its owner fell silent. */
@@ -13,170 +15,209 @@ const BACKUP_LAG_MS = 200
 
 /** How long a limiter's operations wait, in milliseconds. */
 export interface CountLimits {
-  /** For a silent owner, before this node counts by itself. */
+  /** For a silent owner, before this node answers from its own table. With 0, no request waits. */
   readonly silenceMs: number
   /** For `set` and `reset`, which are ordinary writes. */
   readonly writeMs: number | undefined
 }
 
-/** The requests of a key that this node has counted itself. */
-interface Backlog {
-  /** Resolves when the backup has been asked, with whether the count from which this node continues is current. */
-  readonly ready: Promise<boolean>
-  /** The ring's clock at the first of them. */
-  readonly since: number
+/** The requests of a key that this node has answered from its own table, and that the owner has not confirmed. */
+interface Difference {
+  /** The sum of those that have not been sent, and the ring's clock at the first of them. */
+  unsent: Operation | undefined
+  since: number
+  /** The number of operations that must end before those are sent. */
+  awaited: number
+  /** Set while the owner is slow. Resolves when the backup has been asked, with whether this node's count is then current. */
+  recovery: Promise<boolean> | undefined
   /** Whether they have caused a penalty, from a count that was current. */
   hasBlocked: boolean
-  /** How many of them are on their way to the owner. */
-  sent: number
-  /** The sum of the later ones in the current window. */
-  unsent: Operation | undefined
 }
 
 /**
- * The counters of the rate limiters. While a key's owner is slow, this node continues from the backup's count or its own last
- * one, and sends the sum of its changes when the owner answers again. A request counts only in the window in which it was
- * answered, so each has a deadline on the ring's clock.
+ * The counters of the rate limiters. A request waits for the owner's total for at most `silenceMs`. After that, this process
+ * answers from its own table, and later sends the difference, whose reply brings the table up to date. A difference names its
+ * window by two times on the ring's clock, and the owner drops it if that window has ended or has been reset.
  */
 export class Counters {
   readonly #holder: Holder
   readonly #client: MapClient
   readonly #service: MapService
-  readonly #known: RecentCounts<Count & { readonly at: number }>
-  readonly #backlogs = new Map<string, Backlog>()
+  readonly #table: RecentCounts<Count & { readonly at: number }>
+  readonly #differences = new Map<string, Difference>()
+  #isSyncDue = false
 
   constructor(holder: Holder, client: MapClient, service: MapService) {
     this.#holder = holder
     this.#client = client
     this.#service = service
-    this.#known = new RecentCounts(holder.options.maxBytes)
+    this.#table = new RecentCounts(holder.options.maxBytes)
   }
 
   /** Runs a `count` operation. Resolves with the new count, or for `reset` with the old one. */
-  run(given: string, operation: Operation, { silenceMs, writeMs }: CountLimits): Promise<Sum | undefined> {
+  async run(given: string, operation: Operation, { silenceMs, writeMs }: CountLimits): Promise<Sum | undefined> {
     const key = copyString(given)
-    const backlog = this.#backlogs.get(key)
+    const difference = this.#differences.get(key)
     if (!isLazy(operation)) {
-      this.#countLocally(key, operation)
-      return this.#send(key, operation, { timeoutMs: writeMs, failsFast: true }).then(readSum)
+      if (difference !== undefined) difference.unsent = undefined
+      this.#apply(key, operation)
+      const { sum } = await this.#send(key, operation, { timeoutMs: writeMs, failsFast: true })
+      this.#learn(key, operation.condition === COUNTS.reset ? undefined : sum)
+      return sum
     }
-    if (backlog === undefined && this.#backlogs.size < this.#known.capacity) return this.#ask(key, operation, silenceMs)
+    const hasRoom = difference !== undefined || this.#differences.size < this.#table.capacity
+    if (silenceMs > 0 && hasRoom && difference?.recovery === undefined) return this.#ask(key, operation, silenceMs)
     const refusal = this.#client.checkReachable()
-    if (refusal !== undefined) return Promise.reject(refusal)
-    if (backlog === undefined) return Promise.resolve(this.#countLocally(key, operation))
-    return this.#countWhenReady(key, operation, backlog, false)
+    if (refusal !== undefined) throw refusal
+    if (hasRoom) return this.#answer(key, operation, this.#open(key), false)
+    this.#holder.context.warn(
+      'ERR_OVERLOADED',
+      'too many counts wait for their owners, so new ones stay in this process',
+    )
+    return this.#apply(key, operation)
   }
 
-  async #countWhenReady(
-    key: string,
-    operation: Operation,
-    backlog: Backlog,
-    isSent: boolean,
-  ): Promise<Sum | undefined> {
-    backlog.sent++ // so that the backlog lasts until it has this request
-    const isCurrent = await backlog.ready
-    const sum = this.#countLocally(key, operation, backlog, isSent)
-    backlog.hasBlocked &&= isCurrent
-    this.#release(key, backlog)
-    return sum
+  /** Sends all differences that are not waiting for an earlier one. */
+  sync(): void {
+    this.#isSyncDue = false
+    for (const [key, difference] of this.#differences) if (difference.awaited === 0) this.#sendUnsent(key, difference)
   }
 
   #ask(key: string, operation: Operation, afterMs: number): Promise<Sum | undefined> {
     return new Promise((resolve, reject) => {
-      let backlog: Backlog | undefined
+      let difference: Difference | undefined
       const run = (): void => {
-        backlog = this.#backlogs.get(key) ?? {
-          ready: this.#askBackup(key),
-          since: this.#time(),
-          hasBlocked: false,
-          sent: 0,
-          unsent: undefined,
-        }
-        backlog.sent++
-        this.#backlogs.set(key, backlog)
+        difference = this.#open(key)
+        difference.awaited++
+        difference.recovery ??= this.#askBackup(key)
         this.#holder.context.warn('ERR_TIMEOUT', 'the owner of a count is slow, so this process counts alone meanwhile')
-        resolve(this.#countWhenReady(key, operation, backlog, true))
+        resolve(this.#answer(key, operation, difference, true))
       }
       const options = { timeoutMs: MAX_TIMEOUT_MS, failsFast: true, fallback: { afterMs, run } }
-      const onResponse = (response: Uint8Array): void => {
-        if (backlog !== undefined) return this.#release(key, backlog)
-        if (response.length === 1) return send(operation) // it has missed its deadline, and belongs to the next window
-        const sum = readSum(response)
-        const at = this.#now()
-        this.#known.set(key, sum && { value: sum.value, expiresAt: at + sum.ttlMs, isBlocked: sum.isBlocked, at })
+      const onTotal = ({ isCounted, sum }: Total): void => {
+        if (difference !== undefined) return this.#release(key, difference)
+        if (!isCounted) return send(operation) // it has not been answered yet, so it belongs to the next window
+        this.#learn(key, sum)
         resolve(sum)
       }
-      const onError = (error: Error): void => (backlog === undefined ? reject(error) : this.#release(key, backlog))
-      const send = (next: Operation): void => void this.#send(key, next, options).then(onResponse).catch(onError)
+      const onError = (error: Error): void => (difference ? this.#release(key, difference) : reject(error))
+      const send = (next: Operation): void => void this.#send(key, next, options).then(onTotal, onError)
       const now = this.#now()
-      const leftMs = (this.#known.get(key, now)?.expiresAt ?? now + operation.ttlMs) - now
-      send(this.#until(operation, this.#time() + 1000 * afterMs, Math.max(afterMs, leftMs)))
+      const leftMs = (this.#table.get(key, now)?.expiresAt ?? now + operation.ttlMs) - now
+      send(this.#until(operation, this.#holder.shards.time + 1000 * afterMs, Math.max(afterMs, leftMs)))
     })
   }
 
   async #askBackup(key: string): Promise<boolean> {
     const at = this.#now()
-    const known = this.#known.get(key, at)
+    const known = this.#table.get(key, at)
     const isFresh = known !== undefined && at - known.at < this.#client.silentMs(shardOf(key)) + BACKUP_LAG_MS
     try {
-      const reader = new ByteReader(await this.#send(key, plain(OPERATIONS.peek), ASK_BACKUP))
+      const reader = new ByteReader(await this.#client.run(key, plain(OPERATIONS.peek), ASK_BACKUP))
       if (!reader.isAtEnd) reader.integer('a version')
       const count = reader.isAtEnd ? undefined : this.#service.decodeCount(at + readTtl(reader), reader.rest())
-      if (!isFresh || count?.isBlocked === true || (count?.value ?? -Infinity) > known.value)
-        this.#known.set(key, count && { ...count, at })
+      if (!isFresh || count?.isBlocked === true || (count?.value ?? -Infinity) > known.value) this.#set(key, count)
       return true
     } catch {
       return isFresh || known === undefined // another process may have reset an older count
     }
   }
 
-  #countLocally(key: string, operation: Operation, backlog?: Backlog, isSent = true): Sum | undefined {
-    const now = this.#now()
-    const before = this.#known.get(key, now)
-    const after = applyCount(before, operation, now)
-    this.#known.set(key, after && { ...after, at: now })
-    if (backlog !== undefined) {
-      backlog.hasBlocked ||= after?.isBlocked === true && before?.isBlocked !== true
-      if (before === undefined) backlog.unsent = undefined
-      if (!isSent && operation.condition !== COUNTS.read) backlog.unsent = combine(backlog.unsent, operation)
-    }
-    return after && sumOf(after, now)
+  /** Answers a request from this node's table. @param isSent - Whether it is already on its way to the owner. */
+  async #answer(key: string, operation: Operation, difference: Difference, isSent: boolean): Promise<Sum | undefined> {
+    difference.awaited++
+    const isCurrent = difference.recovery !== undefined && (await difference.recovery)
+    const before = this.#table.get(key, this.#now())
+    const sum = this.#apply(key, operation)
+    difference.hasBlocked ||= isCurrent && sum?.isBlocked === true && before?.isBlocked !== true
+    if (before === undefined) difference.unsent = undefined // those belong to a window that has ended
+    if (difference.unsent === undefined && difference.recovery === undefined)
+      difference.since = this.#holder.shards.time
+    if (!isSent) difference.unsent = combine(difference.unsent, operation)
+    this.#release(key, difference)
+    return sum
   }
 
-  /** Sends the rest of a key's backlog once the owner has answered the earlier requests. */
-  #release(key: string, backlog: Backlog): void {
-    if (--backlog.sent > 0) return
+  #open(key: string): Difference {
+    let difference = this.#differences.get(key)
+    if (difference !== undefined) return difference
+    const since = this.#holder.shards.time
+    difference = { unsent: undefined, since, awaited: 0, recovery: undefined, hasBlocked: false }
+    this.#differences.set(key, difference)
+    return difference
+  }
+
+  /** An owner that has been slow gets the rest at once, so that the next request finds the total exact again. */
+  #release(key: string, difference: Difference): void {
+    if (--difference.awaited > 0) return
+    if (difference.recovery !== undefined || difference.unsent === undefined) return this.#sendUnsent(key, difference)
+    if (!this.#isSyncDue) this.#holder.context.host.schedule(SYNC_MS, () => this.sync())
+    this.#isSyncDue = true
+  }
+
+  #sendUnsent(key: string, difference: Difference): void {
+    const { unsent, since, hasBlocked } = difference
     const now = this.#now()
-    const count = this.#known.get(key, now)
-    this.#backlogs.delete(key)
-    if (count === undefined || this.#holder.isClosed) return
-    const ttlMs = count.expiresAt - now
-    const block = { type: OPERATIONS.count, condition: COUNTS.block, ttlMs, argument: count.value }
-    const late = backlog.hasBlocked && count.isBlocked ? block : backlog.unsent
-    // The warning about the slow owner covers a failure.
-    if (late) this.#send(key, this.#until(late, backlog.since, ttlMs), { timeoutMs: MAX_TIMEOUT_MS }).catch(() => {})
+    const { value = 0, expiresAt = now, isBlocked = false } = this.#table.get(key, now) ?? {}
+    const ttlMs = expiresAt - now
+    const block = { type: OPERATIONS.count, condition: COUNTS.block, ttlMs, argument: value }
+    const operation = hasBlocked && isBlocked ? block : unsent
+    if (operation === undefined || this.#holder.isClosed) return void this.#differences.delete(key)
+    Object.assign(difference, { unsent: undefined, awaited: 1, recovery: undefined, hasBlocked: false })
+    void this.#send(key, this.#until(operation, since, ttlMs), { timeoutMs: MAX_TIMEOUT_MS })
+      .then(({ sum }) => this.#learn(key, sum))
+      .catch((error: unknown) => this.#holder.isClosed || this.#warn(error))
+      .then(() => this.#release(key, difference))
+  }
+
+  /** Takes over the owner's total, and adds the requests that it cannot have yet. */
+  #learn(key: string, sum: Sum | undefined): void {
+    const { unsent, recovery } = this.#differences.get(key) ?? {}
+    if (recovery !== undefined) return
+    const now = this.#now()
+    const total = sum && { value: sum.value, expiresAt: now + sum.ttlMs, isBlocked: sum.isBlocked }
+    this.#set(key, unsent ? applyCount(total, unsent, now) : total)
+  }
+
+  #apply(key: string, operation: Operation): Sum | undefined {
+    const now = this.#now()
+    const count = applyCount(this.#table.get(key, now), operation, now)
+    this.#set(key, count)
+    return count && sumOf(count, now)
+  }
+
+  #set(key: string, count: Count | undefined): void {
+    const at = this.#now()
+    this.#table.set(
+      key,
+      count && { value: count.value, expiresAt: count.expiresAt, isBlocked: count.isBlocked, at },
+      at,
+    )
   }
 
   #until({ type, condition, ttlMs, argument, penalty }: Operation, lateAt: number, leftMs: number): Operation {
-    return { type, condition, ttlMs, argument, penalty, lateAt, deadline: this.#time() + 1000 * leftMs }
+    return { type, condition, ttlMs, argument, penalty, lateAt, deadline: this.#holder.shards.time + 1000 * leftMs }
   }
 
-  #time(): number {
-    return this.#holder.shards.time
+  async #send(key: string, operation: Operation, options: CallOptions): Promise<Total> {
+    const total = readTotal(await this.#client.run(key, operation, options))
+    this.#holder.shards.adoptTime(total.time)
+    return total
+  }
+
+  #warn(error: unknown): void {
+    this.#holder.context.warn('ERR_TIMEOUT', `some counts have not reached their owner: ${errorMessage(error)}`)
   }
 
   #now(): number {
     return this.#holder.context.host.elapsed()
   }
-
-  #send(key: string, operation: Operation, options: CallOptions): Promise<Uint8Array> {
-    return Promise.resolve(this.#client.run(key, operation, options))
-  }
 }
 
 /** Returns one operation that adds the amounts of two. */
 function combine(earlier: Operation | undefined, later: Operation): Operation {
-  if (earlier === undefined) return later
+  if (earlier === undefined || earlier.condition === COUNTS.read) return later
+  if (later.condition === COUNTS.read) return earlier
   const argument = (earlier.argument as number) + (later.argument as number)
   const added = later.condition === COUNTS.add ? later : earlier
   const isRefund = argument < 0 && (earlier.condition === COUNTS.refund || later.condition === COUNTS.refund)

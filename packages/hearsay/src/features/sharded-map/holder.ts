@@ -8,6 +8,7 @@ import type { Finding } from '../../transport/ports.ts'
 import { type BaseContext, BaseRing, listNames, type RingStats } from '../ring/index.ts'
 import type { ShardedMapEvents } from './api.ts'
 import type { MapDirectory } from './map-directory.ts'
+import { FULL_ADVICE } from './memory.ts'
 import type { ReplicationEvent } from './protocol/protocol.ts'
 import type { ReplicatedShards } from './protocol/replicated-shards.ts'
 import { type Replication, TOMBSTONE_MS } from './protocol/replication.ts'
@@ -19,6 +20,8 @@ const MAX_TOMBSTONES = 100_000
 const BYTES_PER_TOMBSTONE = 1024
 /** The most keys that a report lists for the copies that a leaving member could not hand over. */
 const MAX_REPORTED_KEYS = 10_000
+/** For how long a refused write or an evicted session remains a finding. */
+const FULL_MS = 600_000
 /** What to do about keys whose holders have all failed. */
 const AWAITED_ADVICE =
   'start them or repair the network, or give their keys up with node.remove(name, { prune: true }) or "hearsay remove --prune"'
@@ -30,6 +33,8 @@ export interface HolderOptions {
   readonly register: ViewRegister | undefined
   readonly backups: number
   readonly maxBytes: () => number
+  /** The memory beyond which the process would not survive, in bytes. */
+  readonly fatalBytes: () => number
   /** Set if this node stores the map. It may be used once `admission` has resolved. */
   readonly storage: { readonly directory: MapDirectory; readonly admission: Promise<void> } | undefined
   /** Combines two values that were written on different sides of a partition. Without a result, the later one wins. */
@@ -41,6 +46,8 @@ export interface HolderOptions {
 export class Holder extends BaseRing<ShardedMapEvents> {
   readonly shards: ReplicatedShards
   readonly options: HolderOptions
+  /** Whether a session store uses the map on this node. */
+  hasSessions = false
   readonly #replication: Replication
   readonly #openedAt: number
   /** The members for which tombstones are kept, by name. One timer runs while there are any. */
@@ -50,6 +57,8 @@ export class Holder extends BaseRing<ShardedMapEvents> {
   #disk: 'none' | 'opening' | 'open' | HearsayError = 'none'
   /** The ids of the members whose absence has been reported. */
   #away: ReadonlySet<number> = new Set()
+  /** The last harm that a lack of room has done. */
+  #full: (Finding & { readonly at: number }) | undefined
   #losses = 0
   #isOnProbation = true
   #isProgressDue = false
@@ -58,7 +67,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
   constructor(plugin: Context, context: BaseContext, options: HolderOptions) {
     super(plugin, context)
     const { host, node, ownership, hasQuorum } = context
-    const { layer, register, backups, maxBytes, storage } = options
+    const { layer, register, backups, maxBytes, fatalBytes, storage } = options
     this.options = options
     this.#openedAt = host.elapsed()
     this.shards = this.#replication = layer.open(ownership, {
@@ -66,6 +75,8 @@ export class Holder extends BaseRing<ShardedMapEvents> {
       host: node.member(node.name)?.host ?? '',
       backups,
       maxBytes,
+      fatalBytes,
+      favorsUsed: () => this.hasSessions,
       register,
       graceMs: graceOf(plugin.settings.swim),
       wallClock: () => host.wallClock(),
@@ -114,7 +125,15 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     else if (event.type === 'failed') this.#onFailed(event.name, event.instance)
     else if (event.type === 'loss') this.#onLoss(event.members)
     else if (event.type === 'rejected') this.plugin.countDrop('ERR_OUT_OF_RANGE')
+    else if (event.type === 'evicted') this.#onEvicted()
     else this.#scheduleProgress()
+  }
+
+  /** Reports the harm that a lack of room has done. */
+  onFull(problem: string, advice: string = FULL_ADVICE): void {
+    const { settings, host, warn } = this.context
+    this.#full = { code: 'ERR_STORE_FULL', message: `${settings.subject} ${problem}`, advice, at: host.elapsed() }
+    warn('ERR_STORE_FULL', `it ${problem}: ${advice}`)
   }
 
   override updateWeight(): void {
@@ -143,7 +162,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
   }
 
   override findings(): Finding[] {
-    const { settings, ownership } = this.context
+    const { settings, ownership, host } = this.context
     const { backups } = this.options
     const holders = this.shards.view?.placement.candidates.length ?? Number.POSITIVE_INFINITY
     const findings = super.findings().concat(this.options.storage?.directory.finding ?? [])
@@ -162,6 +181,10 @@ export class Holder extends BaseRing<ShardedMapEvents> {
       const message = `${settings.subject} is not stored on ${listNames(withoutDisk.map(({ name }) => name))}, so a stop can lose keys`
       findings.push({ code: 'ERR_BAD_OPTION', message, advice: 'set dataDir on every member that keeps keys' })
     }
+    if (this.#full !== undefined && host.elapsed() - this.#full.at < FULL_MS) {
+      const { code, message, advice } = this.#full
+      findings.push({ code, message, advice })
+    }
     if (typeof this.#disk === 'object') {
       const message = `${settings.subject} keeps no keys on this node: ${this.#disk.message}`
       findings.push({ code: 'ERR_FILE', message, advice: 'resolve that, and restart the process' })
@@ -170,7 +193,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
   }
 
   override stats(): RingStats {
-    const { local } = this.shards
+    const { local, eviction } = this.shards
     const { backups } = this.options
     let keys = 0
     let keysWithoutBackup = 0
@@ -180,7 +203,8 @@ export class Holder extends BaseRing<ShardedMapEvents> {
       if (shard.backups.reduce(countOpen, 0) < backups) keysWithoutBackup += shard.copy.size
     }
     const backupKeys = local.keys - keys
-    return { ...super.stats(), backups, keys, backupKeys, keysWithoutBackup, bytes: local.bytes, losses: this.#losses }
+    const memory = { bytes: local.bytes, evictedUnused: eviction.counts.unused, evictedUsed: eviction.counts.used }
+    return { ...super.stats(), backups, keys, backupKeys, keysWithoutBackup, ...memory, losses: this.#losses }
   }
 
   protected override get hasKeys(): boolean {
@@ -233,6 +257,12 @@ export class Holder extends BaseRing<ShardedMapEvents> {
       this.#isProgressDue = false
       if (!this.isStopped) this.onProgress()
     })
+  }
+
+  /** A cache is meant to evict what has been read, but a session store then logs a user out. */
+  #onEvicted(): void {
+    const advice = 'raise maxBytes or the heap, add members, shorten maxAge, or limit how often a client can log in'
+    if (this.hasSessions) this.onFull('is full, and logs out the users who have been idle for longest', advice)
   }
 
   #listAwaited(): string {
@@ -335,7 +365,8 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     if (later === 0 || String(ours.value) === String(theirs.value)) return winner
     counters.conflicts++
     const merged = ours.value && theirs.value && this.options.merge(ours.value, theirs.value)
-    if (merged !== undefined) return new Entry(dot, merged, Math.max(ours.expiresAt, theirs.expiresAt))
+    if (merged !== undefined)
+      return new Entry(dot, merged, Math.max(ours.expiresAt, theirs.expiresAt), winner.use, winner.usedAt)
     warn('ERR_HANDOFF_CONFLICT', 'a key was changed on both sides of a partition: the later change wins')
     return winner
   }

@@ -25,11 +25,13 @@ export { type CallOptions, MAX_TIMEOUT_MS, SLOW_MS } from './client.ts'
 export type { Sum } from './count.ts'
 export type { OpenShardedMap } from './sharded-map.ts'
 export * from './stores.ts'
-export { CONDITIONS, GENERATION_MARK, MAX_TTL_MS, OPERATIONS } from './wire.ts'
+export { CONDITIONS, GENERATION_MARK, MAX_TTL_MS, OPERATIONS, type Operation } from './wire.ts'
 
 /** The maps without `maxBytes` divide this share of the heap. It leaves room for a failover, and for the application. */
 const HEAP_SHARE = 1 / 5
 const MAX_DEFAULT_BYTES = 512 * 1024 * 1024
+/** Failovers can take a map beyond `maxBytes`, but only a faulty member takes it beyond this multiple of that, or of the default. */
+const FATAL_MULTIPLE = 4
 const { weight, tags, requireQuorum, codec, signal } = RING_RULES
 const RULES: Rules<ShardedMapOptions> = {
   codec,
@@ -128,6 +130,7 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
               register: settings.requireQuorum ? quorum?.views : undefined,
               backups,
               maxBytes: maxBytes === undefined ? defaultMaxBytes : () => maxBytes,
+              fatalBytes: () => FATAL_MULTIPLE * Math.max(maxBytes ?? 0, defaultMaxBytes()),
               storage: directory && { directory, admission: data.open().then(async () => void (await closing)) },
               merge: (ours, theirs) => mergeSessions(format, ours, theirs),
               onStop() {

@@ -1,19 +1,20 @@
 import { ByteReader, decodeUtf8, HearsayError } from 'hearsay-common'
-import { candidate, shardOf } from '../../core/placement.ts'
+import { candidate } from '../../core/placement.ts'
 import { checkKey, MAP_PREFIX, type RingDescription, writerFor } from '../ring/index.ts'
 import type { RpcApi } from '../rpc/index.ts'
+import { shardOf } from './protocol/shards.ts'
 import { View } from './protocol/view.ts'
 import { encodeBatch, KEY_METHOD, OPERATIONS, plain, readOutcomes, readTtl, STATUSES } from './wire.ts'
 
 const TIMEOUT_MS = 5000
 
 /**
- * Returns the names of the members that keep the backups of a key. Only the ring of a sharded map has any.
+ * Returns the names of a key's owner in a sharded map, and then of the members that keep its backups.
  *
  * @example
- * for (const ring of (await describeRings(node)).rings) console.log(backupsOf(ring, 'asha'))
+ * for (const ring of (await describeRings(node)).rings) console.log(holdersOf(ring, 'asha'))
  */
-export function backupsOf({ participants }: RingDescription, key: string): string[] {
+export function holdersOf({ participants }: RingDescription, key: string): string[] {
   const members = participants.map(({ member: { name, zone, host }, weight, claims, backups }, id) => ({
     ...candidate(name, weight, zone, claims),
     id,
@@ -22,8 +23,7 @@ export function backupsOf({ participants }: RingDescription, key: string): strin
     backups,
     hasDisk: false,
   }))
-  const [, ...backups] = new View({ number: 0, digest: 0 }, members).holdersOf(shardOf(key))
-  return backups.map(({ name }) => name)
+  return new View({ number: 0, digest: 0 }, members).holdersOf(shardOf(key)).map(({ name }) => name)
 }
 
 /**

@@ -1,22 +1,14 @@
 import { badOption, type ByteReader, encodeUtf8, HearsayError } from 'hearsay-common'
-import { SHARD_COUNT, shardOf } from '../../core/placement.ts'
 import type { TraceContext } from '../../core/trace-context.ts'
 import { type Codec, decodeValue, encodeValue } from '../../plugin-api/codec.ts'
 import { HANDLERS, writerFor } from '../ring/index.ts'
-import { applyCount, type Count, encodeSum, RecentCounts } from './count.ts'
+import { applyCount, type Count, encodeSum, encodeTotal, RecentCounts } from './count.ts'
 import type { Holder } from './holder.ts'
-import { MemoryLimit } from './memory.ts'
+import { checkRoom, crowdedKeys } from './memory.ts'
 import type { LocalShard, ReplicatedShards } from './protocol/replicated-shards.ts'
 import type { Reply } from './protocol/requests.ts'
-import {
-  type Dot,
-  Entry,
-  MAX_RESULT_BYTES,
-  MAX_SHARD_BYTES,
-  RESULT_MS,
-  type Stamp,
-  sizeOf,
-} from './protocol/shard-copy.ts'
+import { type Dot, Entry, MAX_RESULT_BYTES, RESULT_MS, type Stamp, USES } from './protocol/shard-copy.ts'
+import { SHARD_COUNT, shardOf } from './protocol/shards.ts'
 import {
   type Batch,
   CONDITIONS,
@@ -40,12 +32,8 @@ import {
 /** A page ends with the shard in which it reaches this number of keys. */
 const PAGE_KEYS = 1000
 const SHARDS_PER_TURN = 1024
-/**
- * In a full map, the sessions that exist may grow by `share` of `maxBytes` on each owner, so that new ones cannot keep them
- * from changing. That also holds after a failover, until the map is over its limit by `maxExcess` times. A
- * limiter's bans get the same share.
- */
-const RESERVE = { share: 0.25, maxExcess: 1.5 } as const
+/** In a full map, a limiter's bans may exceed `maxBytes` by this share. */
+const BAN_RESERVE = 0.25
 /** A longer value is not a number, and is not decoded to find that out. */
 const MAX_NUMBER_BYTES = 1024
 const NO = Uint8Array.of(0)
@@ -61,19 +49,14 @@ interface Outcome {
 export class MapService {
   readonly name: string
   readonly subject: string
-  hasSessions = false
   readonly codec: Codec<unknown>
   readonly #holder: Holder
   readonly #shards: ReplicatedShards
-  readonly #memory: MemoryLimit
   readonly #valueName: string
   /** The counts for which the map has no room. They have no backup, but keep a client from switching a limit off. */
   readonly #overflow: RecentCounts
   /** When counts were lately set or reset, on the ring's clock. Requests that were answered before then no longer count. */
-  readonly #replacements: RecentCounts<{ readonly time: number; readonly expiresAt: number }>
-  #uses = 0
-  /** How much of the {@link RESERVE} is in use. */
-  #reserveBytes = 0
+  readonly #replacements: RecentCounts<Count & { readonly time: number }>
 
   constructor(holder: Holder, codec: Codec<unknown>) {
     this.name = holder.name
@@ -81,7 +64,6 @@ export class MapService {
     this.codec = codec
     this.#holder = holder
     this.#shards = holder.shards
-    this.#memory = new MemoryLimit(holder)
     this.#valueName = `a value of ${this.subject}`
     this.#overflow = new RecentCounts(holder.options.maxBytes)
     this.#replacements = new RecentCounts(holder.options.maxBytes)
@@ -91,19 +73,33 @@ export class MapService {
     return this.#holder.context.host.elapsed()
   }
 
+  /** Returns the response to a read of the application, unless another member should be asked. */
+  readAtOnce(key: string, operation: Operation): Uint8Array | undefined {
+    const id = shardOf(key)
+    return this.needsOwner(id, key, operation) ? undefined : this.#read(id, key, operation)
+  }
+
+  /** Returns whether a read is a session's first. The owner should serve that, or it could evict the session just afterward. */
+  needsOwner(id: number, key: string, { type }: Operation): boolean {
+    const { hasSessions, context } = this.#holder
+    if (type !== OPERATIONS.use || !hasSessions) return false
+    return this.#shards.local.get(id)?.get(key)?.use === USES.unused && !context.ownership.isOwner(id)
+  }
+
   /** Returns the response to a read, if this node has it at once. */
-  read(key: string, operation: Operation, id: number = shardOf(key)): Uint8Array | undefined {
+  #read(id: number, key: string, operation: Operation): Uint8Array | undefined {
     const { host, ownership, counters, run } = this.#holder.context
     const allowsPending = operation.type !== OPERATIONS.get
     host.reportLag()
-    const entry = run(() => this.#shards.read(id, key, allowsPending))
+    const entry = run(() => {
+      if (operation.type === OPERATIONS.use) this.#shards.onRead(id, key)
+      return this.#shards.read(id, key, allowsPending)
+    })
     if (entry === false) return undefined
     const now = host.elapsed()
     const hasExpired = entry !== undefined && entry.expiresAt <= now
     if (hasExpired && !allowsPending) return undefined
-    const shard = this.#shards.local.get(id)
     if (ownership.isOwner(id)) counters.served++
-    if (shard !== undefined) shard.usedAt = ++this.#uses
     return this.#describe(hasExpired ? undefined : entry, now, operation)
   }
 
@@ -138,7 +134,7 @@ export class MapService {
     const { host, run } = this.#holder.context
     const id = shardOf(key)
     try {
-      const response = batch.sequence === 0 ? this.read(key, batch.operations[0] as Operation, id) : host.reportLag()
+      const response = batch.sequence === 0 ? this.#read(id, key, batch.operations[0] as Operation) : host.reportLag()
       if (response !== undefined) return { status: STATUSES.served, body: response }
     } catch (error) {
       if (!(error instanceof HearsayError)) throw error
@@ -160,7 +156,7 @@ export class MapService {
     const body =
       recorded ?? (sequence === 0 ? this.#removeExpired(key, shard) : this.#run(key, shard, batch, isLazyBatch))
     const reply = { status: STATUSES.served, body }
-    shard.usedAt = ++this.#uses
+    if (operations.some(({ type }) => type === OPERATIONS.use)) shards.onRead(id, key)
     this.#holder.context.counters.served++
     if (isLazyBatch || !shard.hasPending) return reply
     shard.afterPending((isCommitted) => later(isCommitted ? reply : INTERRUPTED))
@@ -185,7 +181,7 @@ export class MapService {
     isLazyBatch: boolean,
   ): Uint8Array {
     const writer = writerFor()
-    const hasRoom = !isLazyBatch && this.#evictFor(key, shard, operations)
+    if (!isLazyBatch) this.#evictFor(key, shard, operations)
     const now = this.#now
     const found = shard.get(key)
     const stored = found?.isTombstone === true && found.expiresAt <= now ? undefined : found // the sweep removes it
@@ -204,10 +200,10 @@ export class MapService {
         if (writer.length + outcome.response.length > MAX_RESULT_BYTES - 8) break
         if ('entry' in outcome) {
           if (!isLazyBatch) this.#assertStorable(shard)
-          const isChecked = type === OPERATIONS.count || (type === OPERATIONS.cache && hasRoom)
-          const refusal = isChecked ? undefined : this.#memory.checkRoom(shard, key, outcome.entry)
-          if (type === OPERATIONS.save) this.#useReserve(shard, key, entry, outcome.entry, refusal)
-          else if (refusal !== undefined) throw refusal
+          const refusal = type === OPERATIONS.count ? undefined : checkRoom(this.#holder, shard, key, outcome.entry)
+          if (refusal?.code === 'ERR_STORE_FULL')
+            this.#holder.onFull('is full, and refuses writes that need more memory')
+          if (refusal !== undefined) throw refusal
           entry = outcome.entry
           last = stamp
         }
@@ -235,35 +231,15 @@ export class MapService {
     throw new HearsayError('ERR_FILE', `${problem}: see that node's findings`)
   }
 
-  /** Lets a session that exists change in spite of a refusal. @throws {HearsayError} The refusal. */
-  #useReserve(
-    shard: LocalShard,
-    key: string,
-    before: Entry | undefined,
-    after: Entry | undefined,
-    refusal?: Error,
-  ): void {
-    const growth = sizeOf(key, after) - sizeOf(key, before)
-    const exists = before?.isTombstone === false
-    if (refusal === undefined) {
-      this.#reserveBytes = Math.max(0, this.#reserveBytes - Math.abs(growth)) // it has shrunk, or there is room again
-      return
-    }
-    if (!exists || this.#reserveBytes + growth > RESERVE.share * this.#holder.options.maxBytes()) throw refusal
-    if (this.#memory.checkRoom(shard, key, after, RESERVE.maxExcess) !== undefined) throw refusal
-    this.#reserveBytes += growth
-  }
-
-  /** Evicts what some operations need. Returns whether that has made room for the values of a cache. */
-  #evictFor(key: string, shard: LocalShard, operations: readonly Operation[]): boolean {
+  /** Makes room for the tombstones of some operations, and for their values in a crowded shard. */
+  #evictFor(key: string, shard: LocalShard, operations: readonly Operation[]): void {
     let largest = -1
     for (const { type, argument } of operations) {
-      if (type === OPERATIONS.cache) largest = Math.max(largest, (argument as Uint8Array).length)
-      else if (type === OPERATIONS.destroy) this.#memory.limitTombstones()
+      if (isEvictable(type)) largest = Math.max(largest, (argument as Uint8Array).length)
+      else if (type === OPERATIONS.destroy) this.#shards.eviction.limitTombstones(this.#holder.maxTombstones)
     }
-    if (largest < 0) return false
-    const growth = sizeOf(key, { isTombstone: false, length: largest }) - sizeOf(key, shard.get(key))
-    return this.#memory.makeRoom(shard, key, growth) && shard.bytes + growth <= MAX_SHARD_BYTES
+    const keys = largest < 0 ? [] : crowdedKeys(shard, key, largest)
+    if (keys.length > 0) this.#shards.remove(shard, keys)
   }
 
   /**
@@ -347,7 +323,11 @@ export class MapService {
     const existed = current === undefined ? NO : YES
     if (isRead(operation)) return { response: this.#describe(current, now, operation) }
     if (!this.#holds(operation, current, stored)) return { response: NO }
-    if (type <= OPERATIONS.save) return { response: YES, entry: new Entry(dot, argument as Uint8Array, now + ttlMs) }
+    if (type <= OPERATIONS.save) {
+      const isUsed = operation.isUsed === true || current?.use === USES.used
+      const use = !isEvictable(type) ? USES.kept : isUsed ? USES.used : USES.unused
+      return { response: YES, entry: new Entry(dot, argument as Uint8Array, now + ttlMs, use, now) }
+    }
     if (type === OPERATIONS.increment) {
       const { value = 0, expiresAt = now + ttlMs } = this.#countOf(current, now) ?? {}
       const sum = { value: value + (argument as number), expiresAt, isBlocked: false }
@@ -356,9 +336,10 @@ export class MapService {
     if (type === OPERATIONS.expire || type === OPERATIONS.renew) {
       const isNeeded =
         current !== undefined && (type === OPERATIONS.expire || current.expiresAt - now < (argument as number))
-      return isNeeded ? { response: YES, entry: new Entry(dot, current.value, now + ttlMs) } : { response: existed }
+      if (!isNeeded) return { response: existed }
+      return { response: YES, entry: new Entry(dot, current.value, now + ttlMs, current.use, now) }
     }
-    if (type === OPERATIONS.destroy || (type === OPERATIONS.revoke && this.hasSessions)) {
+    if (type === OPERATIONS.destroy || (type === OPERATIONS.revoke && this.#holder.hasSessions)) {
       // Only the other side of a partition can have a session that is absent here, and its TTL is unknown.
       const isUnknown = current === undefined && type === OPERATIONS.destroy && this.#shards.mayBeSplit
       const expiresAt = Math.max(current?.expiresAt ?? 0, now + MIN_TOMBSTONE_MS, isUnknown ? now + ttlMs : 0)
@@ -389,28 +370,25 @@ export class MapService {
     const { time } = this.#shards
     const leftMs = time > lateAt ? (deadline - time) / 1000 : Infinity
     const isReplacement = !isLazy(operation)
-    if (!(leftMs > 0) || (time > lateAt && lateAt <= (this.#replacements.get(key, now)?.time ?? -Infinity)))
-      return { response: NO }
-    if (isReplacement) this.#replacements.set(key, { time, expiresAt: now + RESULT_MS })
     const inMap = this.#countOf(stored, now)
     const overflow = inMap === undefined ? this.#overflow.get(key, now) : undefined
     const before = inMap ?? overflow
+    if (!(leftMs > 0) || (time > lateAt && lateAt <= (this.#replacements.get(key, now)?.time ?? -Infinity)))
+      return { response: encodeTotal(false, time, before, now) }
+    if (isReplacement)
+      this.#replacements.set(key, { time, value: 0, isBlocked: false, expiresAt: now + RESULT_MS }, now)
     const after = applyCount(before, operation, now, leftMs)
-    const shown = operation.condition === COUNTS.reset ? before : after
-    const response = shown === undefined ? NOTHING : encodeSum(shown, now)
+    const response = encodeTotal(true, time, operation.condition === COUNTS.reset ? before : after, now)
     if (after === before) return { response }
-    if (overflow !== undefined) this.#overflow.set(key, undefined)
+    if (overflow !== undefined) this.#overflow.set(key, undefined, now)
     if (after === undefined) return { response, entry: this.#holder.tombstone(dot) }
     const entry = this.#entryOf(after, dot)
-    const excess = isReplacement || after.isBlocked ? RESERVE.share : 0
-    const refusal = inMap === undefined ? this.#memory.checkRoom(shard, key, entry, excess) : undefined
+    const excess = isReplacement || after.isBlocked ? BAN_RESERVE : 0
+    const refusal = inMap === undefined ? checkRoom(this.#holder, shard, key, entry, excess) : undefined
     if (refusal === undefined) return { response, entry }
     if (isReplacement) throw refusal
-    this.#overflow.set(key, after)
-    this.#holder.context.warn(
-      'ERR_STORE_FULL',
-      `some counts have no backup, because there is no room: ${refusal.message}`,
-    )
+    this.#overflow.set(key, after, now)
+    this.#holder.onFull('has no room for some counts, which therefore have no backup')
     return { response }
   }
 
@@ -444,9 +422,13 @@ export function mergeSessions(codec: Codec<unknown>, ...values: Uint8Array[]): U
   }
 }
 
+function isEvictable(type: number): boolean {
+  return type === OPERATIONS.save || type === OPERATIONS.cache
+}
+
 /** Returns whether a write comes from a store, which reads with `peek`. */
 function isOfStore({ type }: Operation): boolean {
-  return type === OPERATIONS.save || type === OPERATIONS.renew || type === OPERATIONS.cache
+  return isEvictable(type) || type === OPERATIONS.renew
 }
 
 function liveKeys(copy: LocalShard['copy'], now: number): string[] {

@@ -2,7 +2,7 @@ import { ByteWriter } from 'hearsay-common'
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { KEYS, type Member, start } from '../../../../../test/features/sharded-map/cluster.ts'
 import { useOneHost } from '../../../../../test/support/one-host.ts'
-import { candidate, shardOf } from '../../core/placement.ts'
+import { candidate } from '../../core/placement.ts'
 import { VirtualHost } from '../../testing/virtual-host.ts'
 import { VirtualSocket } from '../../testing/virtual-tcp.ts'
 import { ViewRecords } from '../partition/protocol/view-records.ts'
@@ -12,6 +12,9 @@ import { Link } from './protocol/link.ts'
 import { Primary } from './protocol/primary.ts'
 import { writeRecord } from './protocol/records.ts'
 import { Replication, TOMBSTONE_MS } from './protocol/replication.ts'
+import type { Participant } from './protocol/link.ts'
+import type { Shard } from './protocol/shard-table.ts'
+import { shardOf } from './protocol/shards.ts'
 import { View } from './protocol/view.ts'
 import { WAIT } from './protocol/work.ts'
 
@@ -472,6 +475,27 @@ describe('a faulty member of a sharded map', () => {
     await net.advance(4000)
     expect(most).toBeGreaterThan(0)
     expect(most).toBeLessThan(10)
+  })
+
+  // regression: one-member-fills-the-others-memory
+  it.each([0, 1])('bounds the copies that a member with weight %i can send', async (weight) => {
+    const { net, members, add } = await start(1, { maxBytes: 1e6 })
+    const holderOf = ({ map }: Member) => Reflect.get(map, 'holder')
+    holderOf(members[0]).context.host.maxHeapBytes = 5e6
+    const liar = await add({ weight })
+    await net.settle(liar.map.ready().then(() => liar.map.set('sample', new Uint8Array(100_000))))
+    await net.advance(1000)
+    const honest = holderOf(members[0]).shards as Replication
+    const { copy } = honest.local.get(shardOf('sample')) as Shard
+    const { shards, context } = holderOf(liar)
+    const third = weight === 0 ? await add({}) : liar // so that some shards are not the honest member's own
+    await net.settle(third.map.ready())
+    const { link } = shards.change.participants.find((one: Participant) => one.link.name === 'n0')
+    for (let shard = 0; shard < 400; shard++) {
+      if (honest.availabilityOf(shard) === 'foreign') context.run(() => link.send({ type: 'copy', shard, copy }))
+      await net.advance(10)
+    }
+    expect(honest.local.bytes).toBeLessThan(weight === 0 ? 1e6 : 5e6)
   })
 
   it('changes nothing with a batch whose last record is malformed', async () => {

@@ -133,7 +133,7 @@ describe('a sharded map', () => {
     await net.settle((await add({ weight: 1e-6, ...(role === 'backup' && { maxBytes: 20_000 }) })).map.ready())
     let count = 0
     while ((await codeOf(map.set(`k${count}`, 'x'.repeat(800)))) === 'true') count++
-    expect(count).toBeCloseTo(20, -0.5)
+    expect(count).toBeCloseTo(20_000 / (800 + 200 + 550), -0.5) // each key has a shard to itself
     expect(await codeOf(map.set('more', 'x'.repeat(800)))).toBe('ERR_STORE_FULL')
     expect(await net.settle(map.size())).toBe(count)
     await net.settle(Promise.all([map.delete('k0'), map.delete('k1')]))

@@ -13,7 +13,6 @@ import {
   SIGNAL,
 } from 'hearsay-common'
 import type { ReadyCheck, WaitOptions } from 'hearsay-common/io'
-import { SHARD_COUNT, shardOf } from '../../core/placement.ts'
 import type { LeaveOptions, UnconfirmedState } from '../../node/leave.ts'
 import { graceOf } from '../../node/startup/protocol/startup.ts'
 import { encodeValue } from '../../plugin-api/codec.ts'
@@ -30,6 +29,7 @@ import type { Holder } from './holder.ts'
 import type { MapService } from './map-service.ts'
 import { tooLarge } from './memory.ts'
 import { MAX_COPIED_BYTES } from './protocol/shard-copy.ts'
+import { SHARD_COUNT, shardOf } from './protocol/shards.ts'
 import {
   CONDITIONS,
   isYes,
@@ -45,6 +45,7 @@ import {
 const SCAN_RETRY_MS = 100
 const GET = plain(OPERATIONS.get)
 const PEEK = plain(OPERATIONS.peek)
+const USE = plain(OPERATIONS.use)
 const NO_OPTIONS = {}
 const TTL: Rule = [numbers(1, MAX_TTL_MS), choices(Infinity)]
 const VERSION = integers(CONDITIONS.notDestroyed + 1)
@@ -122,15 +123,17 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
   ): Promise<Omit<ShardedMapEntry<number>, 'version'>> {
     this.#check(key, options, RULES.increment)
     checkValue('amount', amount, { expected: 'a finite number', test: Number.isFinite })
-    const { value = Number.NaN, ttlMs = 0 } =
-      readSum(await this.#write(key, OPERATIONS.increment, options, amount)) ?? {}
+    const { value, ttlMs } = readSum(new ByteReader(await this.#write(key, OPERATIONS.increment, options, amount)))
     return { value, ttlMs }
   }
 
-  /** @internal Like `getEntry()`, but it may show a write that is not on all holders yet, and so never waits for one. */
-  async peek(key: string, options: CallOptions): Promise<ShardedMapEntry<T> | undefined> {
+  /**
+   * @internal Like `getEntry()`, but it may show a write that is not on all holders yet, and so never waits for one.
+   * @param isUse - Whether the read is for a client, and so protects the key from eviction.
+   */
+  async peek(key: string, options: CallOptions, isUse: boolean): Promise<ShardedMapEntry<T> | undefined> {
     this.assertOpen()
-    const response = this.#client.run(key, PEEK, options)
+    const response = this.#client.run(key, isUse ? USE : PEEK, options)
     return this.#readEntry(response instanceof Uint8Array ? response : await response)
   }
 
@@ -161,6 +164,11 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     })
   }
 
+  /** @internal Runs an action later, unless the map has closed. */
+  schedule(delayMs: number, action: () => void): void {
+    this.holder.context.host.schedule(delayMs, () => this.isClosed || action())
+  }
+
   /** @internal Emits a warning on the node. */
   warn(code: HearsayErrorCode, message: string): void {
     this.holder.context.warn(code, message)
@@ -184,7 +192,10 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
 
   /** @internal Waits for the operations that have been started, and then for the counts that were waiting for those. */
   async flush(limits: WaitOptions): Promise<void> {
-    if (await this.#client.flush(limits)) await this.#client.flush(limits)
+    this.#counters.sync()
+    if (!(await this.#client.flush(limits))) return
+    this.#counters.sync()
+    await this.#client.flush(limits)
   }
 
   /** @internal Fails the operations that are still waiting. */

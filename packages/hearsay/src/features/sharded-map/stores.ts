@@ -28,8 +28,13 @@ export interface LimiterOptions {
   readonly prefix?: string | undefined
   /**
    * How long a request waits for a key's owner that does not answer, in milliseconds, before this process counts by itself.
-   * While a deploy moves the key, it waits for up to a second. Default: 150. Setting and deleting a count wait
-   * for the key's holders instead, and fail after this time or a second, whichever is longer, or by default 30 seconds.
+   * While a deploy moves the key, it waits for up to a second. Default: 150.
+   *
+   * With 0, no request waits. Each process then sends its counts every 250 ms, so a client can exceed its limit by what it sends
+   * to the other processes before they hear of its total. Use that for a general limit, and not for logins.
+   *
+   * Setting and deleting a count always wait for the key's holders. They fail after this time or a second, whichever is longer.
+   * With 0 or by default, they fail after 30 seconds.
    */
   readonly timeoutMs?: number | undefined
 }
@@ -126,13 +131,18 @@ export class Limiter {
   readonly #limits: CountLimits
 
   /** @throws {HearsayError} `ERR_BAD_OPTION` */
-  constructor(map: ShardedMapSource, options: LimiterOptions, defaultPrefix = '', onMap?: (map: ShardedMap) => void) {
-    const rules = { prefix: 'string', timeoutMs: STORE_TIMEOUT } as const
+  constructor(
+    map: ShardedMapSource,
+    options: LimiterOptions,
+    defaultPrefix = '',
+    onMap?: (map: OpenShardedMap<unknown>) => void,
+  ) {
+    const rules = { prefix: 'string', timeoutMs: numbers(0, MAX_TIMEOUT_MS) } as const
     const { prefix = defaultPrefix, timeoutMs } = checkOptions(options, rules)
     this.prefix = prefix
     this.#map = new StoreMap(map, 'rate limiter', undefined, onMap)
     this.#start = prefix === '' ? '' : fitPrefix(prefix) + SEPARATOR
-    this.#limits = { silenceMs: timeoutMs ?? SLOW_MS, writeMs: timeoutMs && Math.max(timeoutMs, MOVING_MS) }
+    this.#limits = { silenceMs: timeoutMs ?? SLOW_MS, writeMs: timeoutMs ? Math.max(timeoutMs, MOVING_MS) : undefined }
   }
 
   add(key: unknown, amount: number, windowMs: number, penalty?: Penalty): Promise<Sum> {

@@ -18,17 +18,18 @@ export const GENERATION_MARK = 'hearsay:generation:'
 export const OPERATIONS = {
   get: 0,
   peek: 1,
-  inspect: 2,
-  set: 3,
-  cache: 4,
-  save: 5,
-  delete: 6,
-  destroy: 7,
-  revoke: 8,
-  expire: 9,
-  renew: 10,
-  increment: 11,
-  count: 12,
+  use: 2,
+  inspect: 3,
+  set: 4,
+  cache: 5,
+  save: 6,
+  delete: 7,
+  destroy: 8,
+  revoke: 9,
+  expire: 10,
+  renew: 11,
+  increment: 12,
+  count: 13,
 } as const
 /** The operations on all keys. */
 export const SCANS = { keys: 0, size: 1, clear: 2 } as const
@@ -78,6 +79,8 @@ export interface Operation {
   readonly argument?: Uint8Array | number | undefined
   /** For `save` and `destroy`: the text with which the current value must start. */
   readonly prefix?: string | undefined
+  /** For `save`: whether the client is known to return its cookies, so that even a new session counts as used. */
+  readonly isUsed?: boolean | undefined
   /** For `count`. */
   readonly penalty?: Penalty | undefined
   /** For `count`: the times on the ring's clock after which it is late, and after which it has no effect. */
@@ -108,6 +111,11 @@ export function plain(type: number): Operation {
 /** Returns whether an operation changes nothing. */
 export function isRead({ type }: Operation): boolean {
   return type <= OPERATIONS.inspect
+}
+
+/** Returns whether an operation is a read that may show a write which is not on all holders yet. */
+export function isPeek({ type }: Operation): boolean {
+  return type === OPERATIONS.peek || type === OPERATIONS.use
 }
 
 /** Returns whether an operation is answered before the backups have it. */
@@ -149,6 +157,7 @@ function writeOperation(into: ByteWriter, operation: Operation): void {
   if (type >= OPERATIONS.renew) into.double((argument as number | undefined) ?? 0)
   else if (argument !== undefined) into.bytes(argument as Uint8Array)
   if (type === OPERATIONS.save || type === OPERATIONS.destroy) into.text(prefix)
+  if (type === OPERATIONS.save) into.integer(Number(operation.isUsed === true))
   if (type !== OPERATIONS.count) return
   into.double(lateAt)
   into.double(deadline)
@@ -166,11 +175,12 @@ function readOperation(from: ByteReader): Operation {
   const value = hasValue ? from.raw('a value', from.integer('a length', 0, MAX_COPIED_BYTES)) : undefined
   const argument = type >= OPERATIONS.renew ? from.double('an amount') : value
   const prefix = type === OPERATIONS.save || type === OPERATIONS.destroy ? from.text('a prefix') : undefined
+  const isUsed = type === OPERATIONS.save && from.integer('a flag', 0, 1) === 1
   const lateAt = type === OPERATIONS.count ? from.double('a time') : undefined
   const deadline = type === OPERATIONS.count ? from.double('a deadline') : undefined
   const factor = type === OPERATIONS.count ? from.integer('a factor', 0, 3) - 1 : -1
   const penalty = factor < 0 ? undefined : { limit: from.double('a limit'), blockMs: readTtl(from), factor }
-  return { type, condition, ttlMs, argument, prefix, penalty, lateAt, deadline }
+  return { type, condition, ttlMs, argument, prefix, isUsed, penalty, lateAt, deadline }
 }
 
 /** Writes the response to one operation, or its error. */

@@ -1,20 +1,37 @@
-import { ByteReader, ByteWriter } from 'hearsay-common'
+import { ByteReader, ByteWriter, DecodeError } from 'hearsay-common'
 import { crc32 } from '../../../codec/index.ts'
-import { SHARD_COUNT } from '../../../core/placement.ts'
 import type { Ballot } from '../../../core/ports.ts'
 import type { RecordStorage, StorageWrite } from '../../../core/record-storage.ts'
 import { History } from './history.ts'
-import { MAX_TIME_US, ShardCopy } from './shard-copy.ts'
+import { type LinkRecord, readRecord, writeRecord } from './records.ts'
+import { type Clock, MAX_TIME_US, ShardCopy } from './shard-copy.ts'
 import type { Shard, ShardTable } from './shard-table.ts'
+import { SHARD_COUNT } from './shards.ts'
 import { TUNING, until, type Work } from './work.ts'
 
 /** The key of the record with the ids and the history. It sorts after those of the shards. */
 const HEAD = 'head'
 const CHECKSUM_BYTES = 4
-/** How many records are read in one step. */
-const PAGE_RECORDS = 64
+/** How many bytes of records are read in one step. */
+const PAGE_BYTES = 64 * 1024
+/** The most steps that wait to be appended to a shard's log. With more, the shard is written as a whole. */
+const MAX_STEPS = 1024
 /** The most ids that a copy keeps through starts that never reach a settled view. */
 const MAX_IDS = 256
+
+/** A write or a first read, which can be appended to a shard's log. */
+type Step = Extract<LinkRecord, { readonly type: 'change' | 'used' }>
+
+/** The records that follow a shard's snapshot. */
+interface Log {
+  /** The view of the snapshot, if this process has written it. A log never outlasts its view. */
+  readonly view: Ballot | undefined
+  /** The memory of the shard's entries at the snapshot. If half of that is gone, a new snapshot frees the space. */
+  readonly bytes: number
+  length: number
+  /** How much it may still grow before it is larger than the snapshot, in bytes. */
+  room: number
+}
 
 /** What one process after another has stored of a map. */
 export interface StoredCopy {
@@ -52,8 +69,9 @@ export interface DiskOwner {
 }
 
 /**
- * Keeps a member's shards in a storage, as one record each. One batch is on its way at a time, and the shards that change
- * meanwhile form the next one. See README.md.
+ * Keeps a member's shards in a storage. Each has a snapshot, and a large one also has a log of its later changes, so that a
+ * write costs about the same in any shard. One batch is on its way at a time, and the shards that change meanwhile form the
+ * next one. See README.md.
  */
 export class Disk {
   readonly directory: Directory
@@ -68,7 +86,9 @@ export class Disk {
   readonly #adopted: StoredCopy[] = []
   /** The copies that are not in the table yet, each with the key at which to go on. */
   readonly #unread = new Map<StoredCopy, string>()
-  readonly #changed = new Set<number>()
+  /** The shards that have changed, each with its steps if those are all known. */
+  readonly #changed = new Map<number, Step[] | undefined>()
+  readonly #logs = new Map<number, Log>()
   #head: Uint8Array | undefined
   #waiting: (() => unknown)[] = []
   #writing: { readonly shards: Set<number>; readonly waiting: (() => unknown)[] } | undefined
@@ -111,23 +131,28 @@ export class Disk {
       const isOwn = stored.storage === this.#storage
       const isObsolete = history.obsoleteIn(stored.ids)
       for (const page of pagesOf(stored.storage, start)) {
-        for (const [key, record] of page) {
-          const id = Number(key)
-          const from = new ByteReader(record.subarray(CHECKSUM_BYTES))
+        for (const { id, records } of page) {
+          const [snapshot, ...log] = records.map((record) => new ByteReader(record.subarray(CHECKSUM_BYTES)))
+          const from = snapshot as ByteReader
           const isDropped = isObsolete(id, { number: from.integer('a view number'), digest: from.integer('a digest') })
-          const isRestored = !isDropped && restore(id, this.#readShard(from))
+          const isRestored = !isDropped && restore(id, this.#readShard(from, log))
+          if (isOwn && log.length > 0) this.#logs.set(id, { view: undefined, bytes: 0, length: log.length, room: 0 })
           if (isOwn ? isDropped : isRestored) this.onChange(id)
+          this.#unread.set(stored, keyOf(id + 1))
         }
-        this.#unread.set(stored, `${page.at(-1)?.[0]}\0`)
-        yield 4 * page.length
+        yield TUNING.stepCost / 8
       }
       this.#unread.delete(stored)
     }
   }
 
-  /** Call it when a shard has changed, or has been dropped. A lazy change waits for the next batch or tick. */
-  onChange(id: number, isLazy = false): void {
-    this.#changed.add(id)
+  /**
+   * Call it when a shard has changed, or has been dropped. A lazy change waits for the next batch or tick.
+   * @param step - The change. Without it, the shard is written as a whole.
+   */
+  onChange(id: number, isLazy = false, step?: Step): void {
+    const steps = this.#changed.has(id) ? this.#changed.get(id) : this.#logs.has(id) ? [] : undefined
+    this.#changed.set(id, step && steps && steps.push(step) <= MAX_STEPS ? steps : undefined)
     this.#schedule(isLazy)
   }
 
@@ -185,12 +210,12 @@ export class Disk {
     const batch: StorageWrite[] = []
     const shards = new Set<number>()
     let bytes = 0
-    for (const id of this.#changed) {
+    for (const [id, steps] of this.#changed) {
       if (view === undefined || bytes >= maxBytes) break
-      const shard = this.#table.get(id)
-      const record = shard && encode((into) => this.#writeShard(into, shard, view))
-      batch.push([String(id).padStart(String(SHARD_COUNT).length, '0'), record])
-      bytes += 1024 + (record?.length ?? 0) // a record costs time, however small it is
+      for (const write of (steps && this.#append(id, steps)) ?? this.#snapshot(id, view)) {
+        batch.push(write)
+        bytes += TUNING.diskRecordBytes + (write[1]?.length ?? 0)
+      }
       shards.add(id)
       this.#changed.delete(id)
     }
@@ -208,7 +233,31 @@ export class Disk {
     })
   }
 
-  /** An owner stores its pending writes while the backups do, and not after them. The TTLs count from the wall-clock time. */
+  /** Returns the next record of a shard's log, unless it is time for a new snapshot. */
+  #append(id: number, steps: readonly Step[]): StorageWrite[] | undefined {
+    const log = this.#logs.get(id)
+    if (log === undefined || log.view !== this.view || 2 * (this.#table.get(id)?.bytes ?? 0) < log.bytes)
+      return undefined
+    const record = encode((into) => {
+      into.double(this.#owner.wallClock())
+      for (const step of steps) writeRecord(into, step, this.#owner.elapsed())
+    })
+    log.room -= TUNING.diskRecordBytes + record.length
+    return log.room < 0 ? undefined : [[keyOf(id, ++log.length), record]]
+  }
+
+  /** Returns the writes that replace a shard's snapshot, and delete its log. */
+  #snapshot(id: number, view: Ballot): StorageWrite[] {
+    const shard = this.#table.get(id)
+    const record = shard && encode((into) => this.#writeShard(into, shard, view))
+    const { length = 0 } = this.#logs.get(id) ?? {}
+    if (record && record.length > TUNING.diskRecordBytes)
+      this.#logs.set(id, { view, bytes: shard.bytes, length: 0, room: record.length })
+    else this.#logs.delete(id)
+    return [[keyOf(id), record], ...Array.from({ length }, (_, i): StorageWrite => [keyOf(id, i + 1), undefined])]
+  }
+
+  /** An owner stores its pending writes while the backups do, and not after them. */
   #writeShard(into: ByteWriter, { copy, pending }: Shard, { number, digest }: Ballot): void {
     const latest = pending ? copy.with(pending.map(({ change }) => change)) : copy
     for (const field of [number, digest]) into.integer(field)
@@ -216,10 +265,22 @@ export class Disk {
     latest.write(into, this.#owner.elapsed())
   }
 
-  #readShard(from: ByteReader): ShardCopy {
+  #readShard(snapshot: ByteReader, log: readonly ByteReader[]): ShardCopy {
+    const copy = ShardCopy.read(snapshot, this.#readClock(snapshot))
+    for (const from of log) {
+      for (const clock = this.#readClock(from); !from.isAtEnd; ) {
+        const step = readRecord(from, clock)
+        if (step.type === 'change') copy.apply(step.change)
+        if (step.type === 'used') copy.markUsed(step.key)
+      }
+    }
+    return copy
+  }
+
+  /** The TTLs in a record count from the wall-clock time at which it was written. */
+  #readClock(from: ByteReader): Clock {
     const ageMs = Math.max(0, this.#owner.wallClock() - from.double('a time'))
-    const clock = { now: this.#owner.elapsed() - ageMs, maxVersion: 2 * MAX_TIME_US, maxView: Number.MAX_SAFE_INTEGER }
-    return ShardCopy.read(from, clock)
+    return { now: this.#owner.elapsed() - ageMs, maxVersion: 2 * MAX_TIME_US, maxView: Number.MAX_SAFE_INTEGER }
   }
 }
 
@@ -227,7 +288,7 @@ export class Disk {
 export function* readCopy(storage: RecordStorage, id: number): Work<StoredCopy> {
   const head = storage.get(HEAD)
   for (const page of pagesOf(storage, '')) {
-    for (const [, record] of page) verify(record)
+    for (const { records } of page) records.forEach(verify)
     yield page.length
   }
   if (head === undefined) return { storage, ids: [id], clockOffsetUs: 0, history: new History() }
@@ -237,13 +298,28 @@ export function* readCopy(storage: RecordStorage, id: number): Work<StoredCopy> 
   return { storage, ids: [id, ...ids.slice(1)], clockOffsetUs, history: History.read(from, Number.MAX_SAFE_INTEGER) }
 }
 
-/** Yields the records of the shards. The storage may change between two pages. */
-function* pagesOf(storage: RecordStorage, start: string): Generator<(readonly [key: string, record: Uint8Array])[]> {
+/** Returns the key of a shard's snapshot, or of a record in its log. The keys sort in the order in which they are read. */
+function keyOf(id: number, position = 0): string {
+  const key = String(id).padStart(String(SHARD_COUNT).length, '0')
+  return position === 0 ? key : `${key}/${String(position).padStart(8, '0')}`
+}
+
+/** Yields the shards, each with its snapshot and its log. The storage may change between two pages. */
+function* pagesOf(storage: RecordStorage, start: string): Generator<{ id: number; records: Uint8Array[] }[]> {
   for (let from = start; ; ) {
-    const page = []
-    for (const entry of storage.entries(from, HEAD)) if (entry[0] >= HEAD || page.push(entry) === PAGE_RECORDS) break
+    const page: { id: number; records: Uint8Array[] }[] = []
+    let bytes = 0
+    for (const [key, record] of storage.entries(from, HEAD)) {
+      const id = Number.parseInt(key, 10)
+      const last = page.at(-1)
+      if (key >= HEAD || (id !== last?.id && bytes >= PAGE_BYTES)) break
+      if (id !== last?.id && key !== keyOf(id)) throw new DecodeError(`the record ${key} belongs to no shard`, 0)
+      if (id === last?.id) last.records.push(record)
+      else page.push({ id, records: [record] })
+      bytes += record.length
+    }
     if (page.length === 0) return
-    from = `${page.at(-1)?.[0]}\0`
+    from = keyOf((page.at(-1)?.id as number) + 1)
     yield page
   }
 }

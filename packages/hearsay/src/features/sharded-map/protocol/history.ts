@@ -1,7 +1,7 @@
 import type { ByteReader, ByteWriter } from 'hearsay-common'
 import type { Ballot } from '../../../core/ports.ts'
-import { SHARD_COUNT } from '../../../core/placement.ts'
 import type { Stamp } from './shard-copy.ts'
+import { SHARD_COUNT } from './shards.ts'
 import { View, type ViewMember } from './view.ts'
 import type { Work } from './work.ts'
 

@@ -13,6 +13,7 @@ import {
   type ShardCopy,
   sizeOf,
   type Stamp,
+  withIndex,
 } from './shard-copy.ts'
 import type { OnCommit, Shard, ShardTable, Write } from './shard-table.ts'
 import type { View } from './view.ts'
@@ -140,16 +141,18 @@ export class Primary {
     const { disk } = this
     let awaited = backups.length + 1
     const onStored = (): unknown => --awaited === 0 && this.#commit(shard, write)
-    let growth = 0
-    for (const [key, entry] of change.entries) growth += sizeOf(key, entry) - sizeOf(key, shard.get(key))
+    let { bytes } = shard
+    for (const [key, entry] of change.entries) bytes += sizeOf(key, entry) - sizeOf(key, shard.get(key))
+    const growth = withIndex(shard.bytes, bytes - shard.bytes)
     const callbacks = onCommit === undefined ? [] : [onCommit]
-    const write: Write = { change, state: 'pending', mode, bytes: shard.bytes + growth, growth, callbacks, onStored }
+    const write: Write = { change, state: 'pending', mode, bytes, growth, callbacks, onStored }
     shard.push(write)
     this.pending.writes++
     this.pending.bytes += Math.max(0, growth)
     this.busy.add(shard)
-    for (const link of backups) link.send({ type: 'change', shard: id, base, change }, write)
-    if (!isMark(change)) disk?.onChange(id, mode === 'lazy')
+    const record = { type: 'change', shard: id, base, change } as const
+    for (const link of backups) link.send(record, write)
+    if (!isMark(change)) disk?.onChange(id, mode === 'lazy', record)
     if (disk?.isBehind(id) === true) disk.afterStored(onStored, mode === 'lazy')
     else onStored()
   }

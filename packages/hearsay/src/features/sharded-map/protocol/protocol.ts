@@ -42,7 +42,7 @@ export interface ReplicationBatch {
 }
 
 /** The types of the replication layer's events. */
-export const REPLICATION_EVENTS = ['send-due', 'progress', 'awaiting', 'rejected', 'failed', 'loss'] as const
+export const REPLICATION_EVENTS = ['send-due', 'progress', 'awaiting', 'rejected', 'evicted', 'failed', 'loss'] as const
 
 /** The events of the replication layer. */
 export type ReplicationEvent = { readonly ring: string } & ReplicationChange
@@ -52,9 +52,10 @@ type ReplicationChange =
    * - `send-due`: there is work to do. Call `flush()` when the current callback has ended.
    * - `progress`: a shard may have become available, or the view has settled.
    * - `awaiting`: asks whether the members that replication awaits have exited.
-   * - `rejected`: a batch was dropped, because it is malformed.
+   * - `rejected`: a batch was dropped, because it is malformed or this node has no memory for it.
+   * - `evicted`: this node has evicted an entry that a client had read.
    */
-  | { readonly type: 'send-due' | 'progress' | 'awaiting' | 'rejected' }
+  | { readonly type: 'send-due' | 'progress' | 'awaiting' | 'rejected' | 'evicted' }
   /** A member that has copies is gone without leaving. */
   | { readonly type: 'failed'; readonly name: string; readonly instance: number }
   /** Some keys were only on these members, which are gone. */

@@ -1,6 +1,5 @@
 import { ByteReader, type ByteWriter } from 'hearsay-common'
 import type { Ballot } from '../../../core/ports.ts'
-import { SHARD_COUNT } from '../../../core/placement.ts'
 import { History } from './history.ts'
 import {
   type Change,
@@ -8,6 +7,7 @@ import {
   type Dot,
   readChange,
   readDot,
+  readKey,
   readStamp,
   RESULT_MS,
   ShardCopy,
@@ -17,6 +17,7 @@ import {
   writeDot,
   writeStamp,
 } from './shard-copy.ts'
+import { SHARD_COUNT } from './shards.ts'
 import { type Replica, readReplica, writeReplica } from './view.ts'
 import { TUNING } from './work.ts'
 
@@ -38,6 +39,14 @@ export interface Offer extends Stamp {
   readonly bytes: number
 }
 
+/** An entry that a member has chosen for eviction, with the version and the use that its copy has. */
+export interface Victim {
+  readonly shard: number
+  readonly key: string
+  readonly version: number
+  readonly use: number
+}
+
 /** A record on a link. Records arrive once and in order, and refer to the sender's latest proposal. */
 export type LinkRecord =
   | ({ readonly type: 'proposal' } & Proposal)
@@ -51,8 +60,23 @@ export type LinkRecord =
   /** `fetched` answers a `fetch`, and `copy` replaces the receiver's copy. */
   | { readonly type: 'fetched' | 'copy'; readonly shard: number; readonly copy: ShardCopy }
   | { readonly type: 'change'; readonly shard: number; readonly base: Dot; readonly change: Change }
+  /** A client has read a key. */
+  | { readonly type: 'used'; readonly shard: number; readonly key: string }
+  | ({ readonly type: 'evict' } & Victim)
 
-const TYPES = ['proposal', 'done', 'offer', 'slot', 'fetch', 'drop', 'fetched', 'copy', 'change'] as const
+const TYPES = [
+  'proposal',
+  'done',
+  'offer',
+  'slot',
+  'fetch',
+  'drop',
+  'fetched',
+  'copy',
+  'change',
+  'used',
+  'evict',
+] as const
 /** No record starts later in a batch, which bounds their number. */
 const MAX_OFFSET = TUNING.batchBytes
 const MAX_STORED_IDS = 65_536
@@ -61,6 +85,7 @@ const MAX_STORED_IDS = 65_536
 export function writeRecord(into: ByteWriter, record: LinkRecord, now: number): void {
   into.integer(TYPES.indexOf(record.type))
   if ('shard' in record) into.integer(record.shard)
+  if ('key' in record) into.text(record.key)
   if (record.type === 'change') {
     writeDot(into, record.base)
     writeChange(into, record.change, now)
@@ -75,6 +100,7 @@ export function writeRecord(into: ByteWriter, record: LinkRecord, now: number): 
     into.integer(record.offer.bytes)
   } else if (record.type === 'slot')
     for (const number of [record.slot, record.sequence, record.ttlMs]) into.integer(number)
+  else if (record.type === 'evict') for (const number of [record.version, record.use]) into.integer(number)
   else if ('copy' in record) record.copy.write(into, now)
 }
 
@@ -89,7 +115,8 @@ export function readRecords(bytes: Uint8Array, clock: Clock): LinkRecord[] {
   return records
 }
 
-function readRecord(from: ByteReader, clock: Clock): LinkRecord {
+/** @throws {DecodeError} */
+export function readRecord(from: ByteReader, clock: Clock): LinkRecord {
   const type = TYPES[from.integer('a type of record', 0, TYPES.length - 1)] as LinkRecord['type']
   if (type === 'done') return { type, phase: PHASES[from.integer('a phase', 0, PHASES.length - 1)] as Phase }
   if (type === 'proposal') {
@@ -108,6 +135,9 @@ function readRecord(from: ByteReader, clock: Clock): LinkRecord {
   }
   const shard = from.integer('a shard', 0, SHARD_COUNT - 1)
   if (type === 'change') return { type, shard, base: readDot(from, clock), change: readChange(from, clock) }
+  if (type === 'used') return { type, shard, key: readKey(from) }
+  if (type === 'evict')
+    return { type, shard, key: readKey(from), version: from.integer('a version'), use: from.integer('a use') }
   if (type === 'offer') {
     const { view, writer, version } = readStamp(from, clock)
     return { type, shard, offer: { view, writer, version, bytes: from.integer('a size', 0, 0xffff_ffff) } }

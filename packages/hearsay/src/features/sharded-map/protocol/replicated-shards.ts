@@ -1,4 +1,5 @@
 import type { Ballot } from '../../../core/ports.ts'
+import type { Eviction } from './eviction.ts'
 import type { Link, WriteMode } from './link.ts'
 import type { Availability } from './primary.ts'
 import type { Change, Entry, Stamp } from './shard-copy.ts'
@@ -6,7 +7,7 @@ import type { OnCommit, Shard, ShardTable } from './shard-table.ts'
 import type { View, ViewMember } from './view.ts'
 
 /** A member's copy of a shard, as the map sees it. */
-export interface LocalShard extends Pick<Shard, 'id' | 'bytes' | 'get' | 'hasPending' | 'afterPending' | 'usedAt'> {
+export interface LocalShard extends Pick<Shard, 'id' | 'bytes' | 'get' | 'hasPending' | 'afterPending'> {
   readonly copy: Readonly<Pick<Shard['copy'], 'entries' | 'size' | 'tombstones' | 'nextExpiry'>>
   /** On the owner: the other members that have a copy. */
   readonly backups: readonly Readonly<Pick<Link, 'name' | 'isFull' | 'hasDiskFailed' | 'backlog' | 'isClosed'>>[]
@@ -38,12 +39,17 @@ export interface ReplicatedShards {
   readonly time: number
   /** Whether this node's disk is full or broken. */
   readonly hasDiskFailed: boolean
+  readonly eviction: Pick<Eviction, 'counts' | 'limitTombstones'>
   availabilityOf(id: number): Availability
   /**
    * Returns a key's entry, or undefined if the key has none. Returns false if this node cannot answer at once.
    * @param allowsPending - Whether the entry may come from a write that is not on all holders yet.
    */
   read(id: number, key: string, allowsPending: boolean): Entry | undefined | false
+  /** Records that a client has read this node's copy of a key, which protects it from eviction. */
+  onRead(id: number, key: string): void
+  /** Advances the ring's clock to that of another member. */
+  adoptTime(time: number): void
   /** Returns a shard to which this node may write. It takes the shard over first, if that is still to be done. */
   open(id: number): LocalShard | undefined
   /** Returns the stamp for the next change of an open shard. */

@@ -4,6 +4,7 @@ import { invariant } from '../../../core/invariant.ts'
 import { candidate, type Placement } from '../../../core/placement.ts'
 import type { Ballot, ShardOwnership, ViewRecord, ViewRegister } from '../../../core/ports.ts'
 import { type Directory, Disk, type StoredCopy } from './disk.ts'
+import { Eviction, type EvictionOwner } from './eviction.ts'
 import { awaitedIn, History, type Outages } from './history.ts'
 import { Link, type LinkOwner, type Participant, type WriteMode } from './link.ts'
 import { type Availability, Primary, type PrimaryOwner } from './primary.ts'
@@ -16,18 +17,22 @@ import {
 } from './protocol.ts'
 import { type LinkRecord, PHASES, type Phase, readRecords } from './records.ts'
 import type { ReplicatedShards } from './replicated-shards.ts'
-import { type Change, Entry, isMark, MAX_TIME_US, type ShardCopy, type Stamp } from './shard-copy.ts'
+import { type Change, Entry, isMark, MAX_TIME_US, type ShardCopy, type Stamp, USES } from './shard-copy.ts'
 import { type OnCommit, type Shard, ShardTable } from './shard-table.ts'
 import { type Replica, View, type ViewMember } from './view.ts'
-import { advance, until, type Work } from './work.ts'
+import { advance, TUNING, until, type Work } from './work.ts'
 
 /** How long a tombstone is kept, and for how long after a failure deletions leave one. */
 export const TOMBSTONE_MS = 3_600_000
-const TIMERS = { tick: 0, step: 1, sweep: 2 } as const
+const TIMERS = { tick: 0, step: 1, sweep: 2, reads: 3 } as const
 const MINUTE_MS = 60_000
 /** A lazy write is sent within this time, so that a backup has it within 100 ms. */
 const TICK_MS = 80
 const SWEEP_MS = 1000
+/** While a map has room, the other holders hear of a read within this time. */
+const READS_MS = 5000
+/** The approximate memory of a tombstone, in bytes. */
+const TOMBSTONE_BYTES = 256
 /** A member that has kept this node waiting for this many ticks may be unreachable. */
 const STALLED_TICKS = 25
 /** The ticks between two searches of the data directory: while a view change waits for a disk, and afterward. */
@@ -38,9 +43,13 @@ const MAX_NUMBER_STEP = 0x4000_0000
 const MAX_SKEW_US = 365 * 86_400e6
 
 /** The services that {@link Replication} needs from its plugin. */
-export interface ReplicationOwner extends Omit<Replica, 'id' | 'hasDisk'>, Pick<PrimaryOwner, 'resolve'> {
+export interface ReplicationOwner
+  extends Omit<Replica, 'id' | 'hasDisk'>,
+    Pick<PrimaryOwner, 'resolve'>,
+    Pick<EvictionOwner, 'maxBytes' | 'favorsUsed'> {
   readonly instance: number
-  maxBytes(): number
+  /** The memory beyond which this node accepts nothing from other members, because the process would not survive it. */
+  fatalBytes(): number
   wallClock(): number
   /** Set with `requireQuorum`. */
   readonly register: ViewRegister | undefined
@@ -87,6 +96,7 @@ export class ViewChange implements Ballot {
 export class Replication implements ReplicatedShards {
   readonly local: ShardTable
   readonly primary: Primary
+  readonly eviction: Eviction
   readonly timerKey: number
   awaited: readonly ViewMember[] = []
   readonly #env: Env<ReplicationBatch, ReplicationEvent>
@@ -106,6 +116,12 @@ export class Replication implements ReplicatedShards {
   #waitingSince: number | undefined
   /** Whether the others may have gone on without this member since its last settled view, as they do during a long pause. */
   #mayHaveMissedViews = false
+  /** The views under which an owner may be writing: the last one that has settled here, and those collected since. */
+  #activeViews: readonly View[] = []
+  /** The last settled view change, unless the others may have gone on without this node since. */
+  #settled: ViewChange | undefined
+  /** Whether a view change has got beyond its proposals since. Writes that this node has can then be aborted. */
+  #mayHaveAborted = false
   #change: ViewChange
   #work: Work | undefined
   #sweep: Work | undefined
@@ -155,6 +171,16 @@ export class Replication implements ReplicatedShards {
       resolve: (...conflict) => owner.resolve(...conflict),
       onProgress: () => this.#emit('progress'),
     })
+    this.eviction = new Eviction(this.local, {
+      maxBytes: () => owner.maxBytes(),
+      favorsUsed: () => owner.favorsUsed(),
+      elapsed,
+      open: (id) => this.open(id),
+      remove: (shard, keys) => this.remove(shard, keys),
+      holdersOf: (id) => this.#linksTo(this.view?.holdersOf(id) ?? []),
+      ownerOf: (id) => [...this.#links.values()].find(({ name }) => name === ownership.placement.owner(id)?.name),
+      onUsedEvicted: () => this.#emit('evicted'),
+    })
     this.#linkOwner = {
       elapsed,
       wake: () => this.#wake(),
@@ -163,8 +189,10 @@ export class Replication implements ReplicatedShards {
         return this.#change.phase === 'settled'
       },
       send: (to, header, records) => this.#send(to, header, records),
-      // A write is aborted only with a view change, and a backup that has joined that serves no reads.
-      isFinal: ({ state }) => state === 'committed' || (state === 'aborted' && this.#change.phase !== 'proposing'),
+      // A write is aborted only with a view change. After `reading`, every backup knows that it may have such a write.
+      isFinal: ({ state }) =>
+        state === 'committed' ||
+        (state === 'aborted' && PHASES.indexOf(this.#change.phase) > PHASES.indexOf('reading')),
     }
     ownership.onChange = () => this.#onOwnershipChange()
     this.#onOwnershipChange()
@@ -242,6 +270,15 @@ export class Replication implements ReplicatedShards {
     return shard.lastWrite(key)?.mode === 'lazy' ? shard.get(key) : shard.copy.get(key)
   }
 
+  onRead(id: number, key: string): void {
+    if ((this.local.get(id)?.get(key)?.use ?? USES.kept) === USES.kept) return
+    const isFirst = this.#markUsed({ type: 'used', shard: id, key })
+    if (this.isAlone) return
+    this.eviction.onRead(id, key, isFirst)
+    if (this.eviction.isUrgent) this.#setTimer(TIMERS.tick, TICK_MS)
+    else this.#setTimer(TIMERS.reads, READS_MS)
+  }
+
   open(id: number): Shard | undefined {
     return this.#prepare(id) ? this.primary.open(id) : undefined
   }
@@ -254,6 +291,7 @@ export class Replication implements ReplicatedShards {
     const tombstone = this.#isMerging ? new Entry(change, undefined, this.#owner.elapsed()) : undefined
     const entries = tombstone && change.entries.map(([key, entry]) => [key, entry ?? tombstone] as const)
     this.primary.write(shard, entries ? { ...change, entries } : change, onCommit, mode)
+    if (this.local.growth > 0) this.eviction.makeRoom() // without backups or a disk, no flush follows
   }
 
   remove(shard: Shard, keys: readonly string[]): void {
@@ -269,21 +307,38 @@ export class Replication implements ReplicatedShards {
   }
 
   /**
-   * Returns whether this node's backup of a shard has exactly the committed writes (Terrace and Freedman, "Object Storage on
-   * CRAQ", 2009). No write commits without this node until it has joined another view change, or is declared failed.
+   * Returns whether this node's copy of a shard that it does not serve has exactly the committed writes (Terrace and Freedman, "Object Storage on
+   * CRAQ", 2009). No write commits without this node until it has collected a view in which it is not a holder, or is declared
+   * failed. So it goes on serving during a view change, which a slow member can hold up.
    * @param allowsPending - Whether the backup may also have writes that have not committed yet.
    */
   isReadable(id: number, allowsPending: boolean): boolean {
-    const { phase, outages, participants } = this.#change
-    const holders = phase === 'settled' ? (this.primary.view?.holdersOf(id) ?? []) : []
-    if (holders.findIndex((holder) => holder.id === this.#self.id) < 1 || !this.#ownership.isInTerm) return false
+    const views = this.#activeViews
+    const isHolder = (view: View): boolean => view.holdersOf(id).some((holder) => holder.id === this.#self.id)
+    if (this.#settled === undefined || !this.#ownership.isInTerm || !views.every(isHolder)) return false
+    const { outages, participants } = this.#settled
     const shard = this.local.get(id)
-    const isClean =
-      allowsPending ||
-      participants.some(
-        ({ link }) => link.instance === holders[0]?.instance && link.committed >= (shard?.changedIn ?? 0),
-      )
-    return isClean && outages?.isAwaited(id, shard?.copy.view ?? 0) === false
+    const owner = views[0]?.holdersOf(id)[0]?.instance
+    const link = participants.find((other) => other.link.instance === owner)?.link // none if this node was the owner
+    const isClean = !this.#mayHaveAborted && (link === undefined || link.committed >= (shard?.changedIn ?? 0))
+    return (allowsPending || isClean) && outages?.isAwaited(id, shard?.copy.view ?? 0) === false
+  }
+
+  #markUsed(record: Extract<LinkRecord, { readonly type: 'used' }>): boolean {
+    const shard = this.local.get(record.shard)
+    const isFirst = shard !== undefined && this.local.markUsed(shard, record.key)
+    if (isFirst) this.#disk?.onChange(record.shard, true, record)
+    return isFirst
+  }
+
+  #linksTo(members: readonly ViewMember[]): Link[] {
+    return [...this.#links.values()].filter((link) => members.some(({ instance }) => instance === link.instance))
+  }
+
+  /** Stops serving, as an owner and as a backup, because the others may have gone on without this node. */
+  #resign(): void {
+    this.#settled = undefined
+    this.primary.resign()
   }
 
   #onOwnershipChange(): void {
@@ -291,7 +346,7 @@ export class Replication implements ReplicatedShards {
     const { placement, resets, members } = this.#ownership
     const digest = this.#ownership.digest(this.#owner.instance)
     this.#wake()
-    if (resets !== this.#resets) this.primary.resign()
+    if (resets !== this.#resets) this.#resign()
     this.#mayHaveMissedViews ||= resets !== this.#resets
     this.#resets = resets
     if (placement !== this.#placement) this.primary.onPlacement(placement)
@@ -324,7 +379,7 @@ export class Replication implements ReplicatedShards {
   adopt(copy: StoredCopy): void {
     this.#disk?.adopt(copy)
     if (this.#isHolder) for (const link of [...this.#links.values()]) this.#replaceLink(link)
-    this.primary.resign()
+    this.#resign()
     this.#learn(copy)
   }
 
@@ -336,7 +391,7 @@ export class Replication implements ReplicatedShards {
 
   /** The next view must have a higher number than all that the copy knows. */
   #learn({ history, clockOffsetUs }: StoredCopy): void {
-    this.#adoptTime(1000 * this.#owner.wallClock() + clockOffsetUs)
+    this.adoptTime(1000 * this.#owner.wallClock() + clockOffsetUs)
     this.#history.merge(history)
     this.#maxNumber = Math.max(this.#maxNumber, history.latest + MAX_NUMBER_STEP)
     this.#restart(this.#change.digest, history.latest + 1)
@@ -348,7 +403,7 @@ export class Replication implements ReplicatedShards {
     const shard = this.local.open(id)
     copy.view = 0
     this.#isHolder = true
-    this.#adoptTime(copy.version)
+    this.adoptTime(copy.version)
     this.local.replace(shard, this.primary.merge(shard, copy))
     this.primary.demote(shard)
     return true
@@ -378,7 +433,9 @@ export class Replication implements ReplicatedShards {
       if (!(error instanceof DecodeError)) throw error
       return this.#emit('rejected')
     }
-    this.#adoptTime(time)
+    const usedBytes = this.local.bytes + TOMBSTONE_BYTES * this.local.tombstones
+    if (usedBytes > this.#owner.fatalBytes() && records.some(addsEntries)) return this.#emit('rejected')
+    this.adoptTime(time)
     this.keepTombstones(Math.min(tombstoneMinutes * MINUTE_MS, TOMBSTONE_MS))
     link.remoteId = header.from
     link.isFull = isFull
@@ -396,6 +453,7 @@ export class Replication implements ReplicatedShards {
   onTimer(kind: number): void {
     this.#timers.delete(kind)
     if (kind === TIMERS.tick) this.#tick()
+    if (kind === TIMERS.reads || this.eviction.isUrgent) this.eviction.sendReads()
     if (kind === TIMERS.sweep) this.#advanceSweep()
     this.flush()
   }
@@ -408,6 +466,7 @@ export class Replication implements ReplicatedShards {
     for (const link of this.#links.values()) this.#sendWanted(link) // first, because a request may wait for those
     if (work !== undefined && !this.#timers.has(TIMERS.step))
       if (advance(work, () => work === this.#work) || work !== this.#work) this.#setTimer(TIMERS.step, 0)
+    if (this.local.growth > 0) this.eviction.makeRoom()
     this.#disk?.flush()
     const wasFull = this.#isFull
     const hadDiskFailed = this.#hadDiskFailed
@@ -424,6 +483,7 @@ export class Replication implements ReplicatedShards {
   }
 
   close(): void {
+    this.eviction.sendReads()
     for (const link of this.#links.values()) {
       link.onTick() // for the lazy writes
       link.flush()
@@ -431,7 +491,7 @@ export class Replication implements ReplicatedShards {
     }
     this.#isClosed = true
     this.#links.clear()
-    this.primary.resign()
+    this.#resign()
     this.#disk?.close()
     for (const timer of this.#timers.values()) this.#env.clearTimer(timer)
   }
@@ -472,9 +532,11 @@ export class Replication implements ReplicatedShards {
     const isOwner = this.#ownership.self.weight > 0
     const register = isOwner ? this.#owner.register : undefined
     if (view.placement.candidates.length === 0) {
+      this.#settled = undefined
       yield* until(() => this.#owner.hasQuorum()) // a minority's history may be outdated
       return void (yield* this.#report(outages))
     }
+    this.#mayHaveAborted = true
     yield* change.finishPhase()
 
     if (this.#owner.register === undefined) outages = change.outages = yield* this.#awaitDisks(change, view, outages)
@@ -486,6 +548,7 @@ export class Replication implements ReplicatedShards {
 
     history.add(view)
     disk?.enter(view)
+    this.#activate(view)
     this.local.view = view.number
     this.#isHolder ||= isOwner
     yield* this.#offerCopies(change, view, outages)
@@ -508,9 +571,19 @@ export class Replication implements ReplicatedShards {
     yield* change.finishPhase()
 
     if (isRecorded) disk.release(history)
-    this.#mayHaveMissedViews = false
+    this.#mayHaveMissedViews = this.#mayHaveAborted = false
+    this.#activeViews = [view]
+    this.#settled = change
     this.#isHolder = isOwner
     this.#emit('progress')
+  }
+
+  /** An owner gives a view up after `tenure` later ones, so the older ones can be forgotten. */
+  #activate(view: View): void {
+    const views = this.#activeViews
+    if (!views.some(({ digest }) => digest === view.digest))
+      this.#activeViews = [...views.slice(-2 * TUNING.tenure), view]
+    if (views.length > 2 * TUNING.tenure) this.#settled = undefined
   }
 
   /** Waits until all members propose the same view, and have the writes that this node has sent before. */
@@ -679,7 +752,9 @@ export class Replication implements ReplicatedShards {
     if (record.type === 'proposal') {
       link.participant = { ...record, link, offers: new Map(), done: 'proposing' }
       this.#followProposals()
-    } else if (participant === undefined) return false
+    } else if (record.type === 'used') this.#markUsed(record)
+    else if (record.type === 'evict') this.eviction.onRequest(link, record)
+    else if (participant === undefined) return false
     else if (record.type === 'done') participant.done = record.phase
     else if (record.type === 'offer') participant.offers.set(record.shard, record.offer)
     else if (record.type === 'slot') this.local.learnSlot(record)
@@ -695,12 +770,14 @@ export class Replication implements ReplicatedShards {
    */
   #store(link: Link, record: Extract<LinkRecord, { readonly shard: number }>, isLazy: boolean): boolean {
     const { local, primary } = this
-    if (primary.availabilityOf(record.shard) !== 'foreign') return false
+    const isFromOwner = ({ placement }: View): boolean => placement.owner(record.shard)?.instance === link.instance
+    if (primary.availabilityOf(record.shard) !== 'foreign' || !this.#activeViews.some(isFromOwner)) return false
     const shard = local.open(record.shard)
     if (shard.state !== 'backup') primary.demote(shard)
     if (record.type === 'change' && !shard.copy.isAt(record.base)) return false
     shard.changedIn = link.received
-    if (record.type !== 'change' || !isMark(record.change)) this.#disk?.onChange(shard.id, isLazy)
+    if (record.type !== 'change') this.#disk?.onChange(shard.id, isLazy)
+    else if (!isMark(record.change)) this.#disk?.onChange(shard.id, isLazy, record)
     if (record.type === 'change') local.apply(shard, record.change)
     else if (record.type === 'copy') local.replace(shard, record.copy)
     else local.drop(shard)
@@ -725,7 +802,7 @@ export class Replication implements ReplicatedShards {
   #replaceLink(old: Link, id?: number): Link {
     const link = this.#openLink(old, id)
     old.close()
-    this.primary.resign()
+    this.#resign()
     this.#restart()
     return link
   }
@@ -781,7 +858,7 @@ export class Replication implements ReplicatedShards {
     }
   }
 
-  #adoptTime(time: number): void {
+  adoptTime(time: number): void {
     if (time - 1000 * this.#owner.elapsed() <= this.#maxClockOffsetUs)
       this.#clockOffsetUs += Math.max(0, time - this.time)
   }
@@ -796,7 +873,11 @@ export class Replication implements ReplicatedShards {
     if (!this.#timers.has(kind)) this.#timers.set(kind, this.#env.setTimer(delayMs, kind, this.timerKey))
   }
 
-  #emit(type: 'send-due' | 'progress' | 'awaiting' | 'rejected'): void {
+  #emit(type: 'send-due' | 'progress' | 'awaiting' | 'rejected' | 'evicted'): void {
     this.#env.emit({ type, ring: this.#ownership.ring })
   }
+}
+
+function addsEntries(record: LinkRecord): boolean {
+  return 'copy' in record || (record.type === 'change' && record.change.entries.some(([, entry]) => entry))
 }

@@ -14,6 +14,10 @@ export const MAX_RESULT_BYTES = 32_768
 export const MAX_WRITER: number = (1 << 30) - 1
 /** The approximate memory that an entry needs besides its key and value. */
 const ENTRY_BYTES = 200
+/** The approximate memory that a shard with a value needs besides its entries. */
+export const INDEX_BYTES = 550
+/** The longest key that is received, in UTF-16 code units. */
+const MAX_KEY_LENGTH = 1024
 /** A copy remembers this many writers, and those that have written one of its entries. */
 const RECENT_WRITERS = 8
 /** Values up to this size are kept as strings, which need a third of the memory of a small `Uint8Array`. */
@@ -21,6 +25,12 @@ const MAX_PACKED_BYTES = 2048
 const MAX_TTL_MS = 1e15
 /** The most entries, writers and results that a received copy or change has. */
 const MAX_RECEIVED = { entries: 131_072, writers: 1024, results: 16_384 } as const
+
+/**
+ * What a full map may do with an entry. It never evicts one that is `kept`. A session or a cached value is `unused` until a
+ * client has read it, and then `used`.
+ */
+export const USES = { kept: 0, unused: 1, used: 2 } as const
 
 /** The time and the limits for decoding a copy. The limits keep rising, so that a value at a limit can still be exceeded. */
 export interface Clock {
@@ -52,10 +62,22 @@ export class Entry implements Dot {
   readonly version: number
   /** When the owner removes the entry, on this member's monotonic clock. */
   readonly expiresAt: number
+  /** One of {@link USES}. A read is not a change, so this field and the next can differ between the copies. */
+  use: number
+  /** When the entry was last written or read, on this member's monotonic clock. */
+  usedAt: number
   readonly #value: string | Uint8Array | undefined | null
 
   /** @param value - Undefined for a tombstone, and null for a final one. It is copied. */
-  constructor({ writer, version }: Dot, value: Uint8Array | undefined | null, expiresAt: number) {
+  constructor(
+    { writer, version }: Dot,
+    value: Uint8Array | undefined | null,
+    expiresAt: number,
+    use: number = USES.kept,
+    usedAt = 0,
+  ) {
+    this.use = use
+    this.usedAt = usedAt
     this.writer = writer
     this.version = version
     this.expiresAt = expiresAt
@@ -132,6 +154,8 @@ export class ShardCopy implements Stamp {
   view = 0
   /** The approximate memory of the entries, in bytes. */
   bytes = 0
+  /** The part of that memory which is in `unused` entries. */
+  unusedBytes = 0
   /** The number of entries that have a value. */
   size = 0
   /** No entry expires earlier than this. */
@@ -185,6 +209,15 @@ export class ShardCopy implements Stamp {
     if (replaced === undefined && this.#vector.length > 0 && this.writer === change.writer)
       this.#vector[this.#vector.length - 1] = change.version
     else if (change.version > 0) this.#record([...(replaced?.values() ?? []), change]) // an older copy may still have those
+  }
+
+  /** Makes a key's entry `used`. Returns whether it was `unused`. */
+  markUsed(key: string): boolean {
+    const entry = this.get(key)
+    if (entry?.use !== USES.unused) return false
+    entry.use = USES.used
+    this.unusedBytes -= sizeOf(key, entry)
+    return true
   }
 
   /** Returns a copy that also has some further changes. */
@@ -252,7 +285,7 @@ export class ShardCopy implements Stamp {
     }
     for (let left = from.integer('the number of entries', 0, MAX_RECEIVED.entries); left > 0; left--) {
       const dot = readDot(from, clock)
-      copy.#set(from.text('a key'), readValue(from, dot, clock.now))
+      copy.#set(readKey(from), readValue(from, dot, clock.now))
     }
     for (let left = from.integer('the number of results', 0, MAX_RECEIVED.results); left > 0; left--)
       (copy.results ??= []).push(readResult(from))
@@ -263,6 +296,8 @@ export class ShardCopy implements Stamp {
     const old = this.get(key)
     this.size += Number(entry?.isTombstone === false) - Number(old?.isTombstone === false)
     this.bytes += sizeOf(key, entry) - sizeOf(key, old)
+    if (entry?.use === USES.unused) this.unusedBytes += sizeOf(key, entry)
+    if (old?.use === USES.unused) this.unusedBytes -= sizeOf(key, old)
     if (entry !== undefined) {
       ;(this.#entries ??= new Map()).set(key, entry)
       this.nextExpiry = Math.min(this.nextExpiry, entry.expiresAt)
@@ -299,6 +334,17 @@ export class ShardCopy implements Stamp {
 /** Returns the approximate memory of an entry, in bytes. Tombstones have a limit of their own, so that a deletion makes room. */
 export function sizeOf(key: string, entry: Pick<Entry, 'isTombstone' | 'length'> | undefined): number {
   return entry === undefined || entry.isTombstone ? 0 : ENTRY_BYTES + key.length + entry.length
+}
+
+/** Returns by how much a member's memory grows if the entries of a shard, which have `bytes`, grow by `growth`. */
+export function withIndex(bytes: number, growth: number): number {
+  return bytes === 0 && growth > 0 ? growth + INDEX_BYTES : growth
+}
+
+/** @throws {DecodeError} */
+export function readKey(from: ByteReader): string {
+  const key = from.text('a key')
+  return key.length <= MAX_KEY_LENGTH ? key : from.fail('a key is too long')
 }
 
 /** The inverse of {@link readDot}. */
@@ -341,20 +387,22 @@ export function readChange(from: ByteReader, clock: Clock): Change {
   const dot = readStamp(from, clock)
   const entries: [string, Entry | undefined][] = []
   for (let left = from.integer('the number of entries', 0, MAX_RECEIVED.entries); left > 0; left--)
-    entries.push([from.text('a key'), readValue(from, dot, clock.now)])
+    entries.push([readKey(from), readValue(from, dot, clock.now)])
   const result = from.integer('a flag', 0, 1) === 1 ? readResult(from) : undefined
   return { view: dot.view, writer: dot.writer, version: dot.version, entries, result }
 }
 
 /**
  * Writes 0 for no entry, 1 for a tombstone, 2 for a final one, or else the length plus 3. An entry continues with its TTL
- * plus 1, or 0.
+ * plus 1, or 0. Its use follows, and unless it is `kept`, for how long it has been idle.
  */
 function writeValue(into: ByteWriter, entry: Entry | undefined, now: number): void {
   if (entry === undefined) return into.integer(0)
   into.integer(entry.isTombstone ? 1 + Number(entry.isFinal) : 3 + entry.length)
   const ttlMs = entry.expiresAt - now
   into.integer(ttlMs < MAX_TTL_MS ? 1 + Math.max(0, Math.ceil(ttlMs)) : 0)
+  into.integer(entry.use)
+  if (entry.use !== USES.kept) into.integer(Math.max(0, Math.floor(now - entry.usedAt)))
   entry.writeValue(into)
 }
 
@@ -362,8 +410,10 @@ function readValue(from: ByteReader, dot: Dot, now: number): Entry | undefined {
   const kind = from.integer('the length of a value', 0, MAX_COPIED_BYTES + 3)
   if (kind === 0) return undefined
   const ttl = from.integer('a TTL')
+  const use = from.integer('a use', 0, kind > 2 ? USES.used : USES.kept)
+  const usedAt = use === USES.kept ? 0 : now - from.integer('an idle time')
   const value = kind > 2 ? from.raw('a value', kind - 3) : kind === 2 ? null : undefined
-  return new Entry(dot, value, ttl === 0 ? Number.POSITIVE_INFINITY : now + ttl - 1)
+  return new Entry(dot, value, ttl === 0 ? Number.POSITIVE_INFINITY : now + ttl - 1, use, usedAt)
 }
 
 function writeResult(into: ByteWriter, { slot, sequence, response }: Result): void {

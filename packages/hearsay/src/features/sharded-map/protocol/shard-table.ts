@@ -3,16 +3,21 @@ import type { Link, SentWrite } from './link.ts'
 import {
   type Change,
   type Entry,
+  INDEX_BYTES,
   RESULT_MS,
   type Result,
   ShardCopy,
   sizeOf,
   type SlotState,
   type Stamp,
+  USES,
+  withIndex,
 } from './shard-copy.ts'
 
 /** The most results that a member keeps. Each stands for one operation that some client has had in flight at once. */
 const MAX_RESULTS = 1_000_000
+/** The most memory that the responses in those results have together, in bytes. */
+const MAX_RESPONSE_BYTES = 64 * 1024 * 1024
 const NO_LINKS: readonly Link[] = []
 
 /**
@@ -37,7 +42,7 @@ export type OnCommit = (isCommitted: boolean) => unknown
 export interface Write extends SentWrite {
   readonly change: Change
   readonly callbacks: OnCommit[]
-  /** The memory of the shard's entries after this write, and how much of it the write adds. */
+  /** The memory of the shard's entries after this write, and how much the write adds to the member's memory. */
   readonly bytes: number
   readonly growth: number
 }
@@ -59,8 +64,6 @@ export class Shard {
   pending: Write[] | undefined
   /** On the owner: whether all holders have the copy. After a takeover, it may have writes that a crash can still undo. */
   isCommitted = true
-  /** Orders the shards by their last use on this member, for eviction. */
-  usedAt = 0
   /** The id under which this member writes. It is valid for as long as the copy descends from those writes. */
   writer: number | undefined
   /** The last pending write of each key, and of each client's slot. */
@@ -130,14 +133,20 @@ export class Shard {
 interface Slot {
   readonly sequence: number
   readonly forgetAt: number
+  /** The length of the response. */
+  readonly bytes: number
   /** The shard that has the result, if this member has it. */
   readonly shard: Shard | undefined
 }
 
 /** The copies that one member has, as an owner or as a backup. All their changes go through this class. */
 export class ShardTable {
-  /** The approximate memory of all entries, in bytes. */
+  /** The approximate memory of all entries and their shards, in bytes. */
   bytes = 0
+  /** The part of that memory which only `unused` entries need. */
+  unusedBytes = 0
+  /** The memory that writes of evictable entries have added since this was last reset. */
+  growth = 0
   /** The number of entries that have a value. */
   keys = 0
   tombstones = 0
@@ -149,6 +158,8 @@ export class ShardTable {
   readonly #slots = new Map<number, Slot>()
   readonly #now: () => number
   readonly #onExpiring: () => void
+  #responseBytes = 0
+  #lastUse = 0
 
   /** @param onExpiring - Called when the table gets something that will expire. */
   constructor(now: () => number, onExpiring: () => void) {
@@ -179,11 +190,29 @@ export class ShardTable {
 
   apply(shard: Shard, change: Change): void {
     const { copy } = shard
+    const { bytes } = this
     const isCurrent = change.result === undefined || this.#register(shard, change.result)
     this.#count(shard, -1)
     copy.apply(isCurrent ? change : { ...change, result: undefined })
     this.#count(shard, 1)
+    if ((change.entries[0]?.[1]?.use ?? USES.kept) !== USES.kept) this.growth += Math.max(0, this.bytes - bytes)
     if (change.result !== undefined || copy.nextExpiry < Number.POSITIVE_INFINITY) this.#onExpiring()
+  }
+
+  /** Records a read of a key. Returns whether it is the first. */
+  markUsed(shard: Shard, key: string): boolean {
+    const latest = shard.get(key)
+    if (latest === undefined || latest.use === USES.kept) return false
+    const isFirst = latest.use === USES.unused
+    const committed = shard.copy.get(key)
+    if (committed?.use === USES.unused) {
+      this.#count(shard, -1)
+      shard.copy.markUsed(key)
+      this.#count(shard, 1)
+    }
+    latest.use = USES.used
+    latest.usedAt = this.#lastUse = Math.max(this.#now(), this.#lastUse + 1e-3) // a virtual clock can stand still
+    return isFirst
   }
 
   replace(shard: Shard, copy: ShardCopy): void {
@@ -227,44 +256,52 @@ export class ShardTable {
 
   learnSlot({ slot, sequence, ttlMs }: SlotState): void {
     if (sequence <= (this.#slots.get(slot)?.sequence ?? 0)) return
-    this.#set(slot, { sequence, forgetAt: this.#now() + ttlMs, shard: undefined })
+    this.#set(slot, { sequence, forgetAt: this.#now() + ttlMs, bytes: 0, shard: undefined })
     this.#onExpiring()
   }
 
   /** @param hasSweep - Whether a sweep for expired entries is scheduled or running. */
   checkInvariants(hasSweep: boolean): void {
     let bytes = 0
+    let unusedBytes = 0
     let keys = 0
     for (const { copy } of this.#shards.values()) {
+      bytes += copy.size > 0 ? INDEX_BYTES : 0
+      unusedBytes += unusedBytesOf(copy) - copy.unusedBytes
       for (const [key, entry] of copy.entries) {
         bytes += sizeOf(key, entry)
+        unusedBytes += entry.use === USES.unused ? sizeOf(key, entry) : 0
         keys += Number(!entry.isTombstone)
         if (entry.expiresAt < Infinity)
           invariant(hasSweep && copy.nextExpiry <= entry.expiresAt, 'a sweep finds every entry that expires')
       }
     }
-    invariant(bytes === this.bytes && keys === this.keys, 'the totals of the copies equal the sums of their entries')
+    const areEqual = bytes === this.bytes && unusedBytes === this.unusedBytes && keys === this.keys
+    invariant(areEqual, 'the totals of the copies equal the sums of their entries')
   }
 
   #count(shard: Shard, sign: 1 | -1): void {
     invariant(this.#shards.get(shard.id) === shard, 'a copy that was dropped never changes')
-    this.bytes += sign * shard.copy.bytes
+    this.bytes += sign * withIndex(0, shard.copy.bytes)
+    this.unusedBytes += sign * unusedBytesOf(shard.copy)
     this.keys += sign * shard.copy.size
     this.tombstones += sign * shard.copy.tombstones
     invariant(this.bytes >= 0 && this.keys >= 0, 'the totals of the copies are never negative')
   }
 
   /** Makes a result the latest of its slot, unless there is a later one. */
-  #register(shard: Shard, { slot, sequence }: Result): boolean {
+  #register(shard: Shard, { slot, sequence, response }: Result): boolean {
     if (sequence < (this.#slots.get(slot)?.sequence ?? 0)) return false
-    this.#set(slot, { sequence, forgetAt: this.#now() + RESULT_MS, shard })
+    this.#set(slot, { sequence, forgetAt: this.#now() + RESULT_MS, bytes: response.length, shard })
     return true
   }
 
   #set(slot: number, latest: Slot): void {
     this.#dropResult(slot)
     this.#slots.set(slot, latest)
-    if (this.#slots.size > MAX_RESULTS) this.#forget(this.#slots.keys().next().value as number)
+    this.#responseBytes += latest.bytes
+    while (this.#slots.size > MAX_RESULTS || this.#responseBytes > MAX_RESPONSE_BYTES)
+      this.#forget(this.#slots.keys().next().value as number)
   }
 
   #forget(slot: number): void {
@@ -273,10 +310,16 @@ export class ShardTable {
   }
 
   #dropResult(slot: number): void {
-    const copy = this.#slots.get(slot)?.shard?.copy
+    const { shard, bytes = 0 } = this.#slots.get(slot) ?? {}
+    const copy = shard?.copy
+    this.#responseBytes -= bytes
     if (copy?.results === undefined) return
     const at = copy.results.findIndex((result) => result.slot === slot)
     if (at >= 0) copy.results.splice(at, 1)
     if (copy.results.length === 0) copy.results = undefined
   }
+}
+
+function unusedBytesOf({ bytes, unusedBytes }: ShardCopy): number {
+  return unusedBytes === bytes ? withIndex(0, bytes) : unusedBytes
 }

@@ -1,4 +1,4 @@
-type Limit = 'batchBytes' | 'windowBytes' | 'diskBatchBytes' | 'stepCost' | 'restoring' | 'tenure'
+type Limit = 'batchBytes' | 'windowBytes' | 'diskBatchBytes' | 'diskRecordBytes' | 'stepCost' | 'restoring' | 'tenure'
 
 /** The sizes that only affect speed. The check `sharded-map` varies them, so that a few keys reach every path. */
 export const TUNING: Record<Limit, number> = {
@@ -8,6 +8,8 @@ export const TUNING: Record<Limit, number> = {
   windowBytes: 1024 * 1024,
   /** A batch for the disk takes no more shards once it has this size. */
   diskBatchBytes: 2 * 1024 * 1024,
+  /** What a record on the disk is assumed to cost besides its content. It is one page. */
+  diskRecordBytes: 4096,
   /** The work of one turn of the event loop. One unit ranks one member for one shard. */
   stepCost: 4096,
   /** How many shards are fetched or restored at once. */

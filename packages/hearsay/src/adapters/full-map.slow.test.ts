@@ -1,0 +1,245 @@
+/** A full map makes room for sessions and cached values, and harms the fewest users in doing so. */
+import session from 'express-session'
+import { describe, expect, it, vi } from 'vitest'
+import { KEYS, type MapCluster, type Member, start } from '../../../../test/features/sharded-map/cluster.ts'
+import { shardOf } from '../features/sharded-map/protocol/shards.ts'
+import { ShardCopy } from '../features/sharded-map/protocol/shard-copy.ts'
+import { SessionStore } from './express-session/index.ts'
+import { KeyvStore } from './keyv/index.ts'
+
+const MAX_BYTES = 1_000_000
+const range = (count: number): number[] => [...Array(count).keys()]
+const sessionOf = (bytes = 0) => ({ cookie: { originalMaxAge: 3_600_000 }, returnTo: 'x'.repeat(bytes) })
+const statsOf = ({ node }: Member) => (node.stats() as unknown as { rings: [Record<string, number>] }).rings[0]
+const isReported = ({ node }: Member): boolean => node.findings().some(({ code }) => code === 'ERR_STORE_FULL')
+
+/** Servers with a session store, which take turns. */
+class Site {
+  readonly cluster: MapCluster
+  stores: SessionStore[]
+  #turn = 0
+  #ids = 0
+
+  constructor(cluster: MapCluster) {
+    this.cluster = cluster
+    this.stores = cluster.members.map(({ map }) => new SessionStore(map))
+  }
+
+  get next(): SessionStore {
+    return this.stores[this.#turn++ % this.stores.length] as SessionStore
+  }
+
+  /** Logs users in, and makes their second request. */
+  logIn(ids: readonly string[], bytes = 0): Promise<unknown> {
+    return this.cluster.net.settle(
+      (async () => {
+        for (const id of ids) await this.next.set(id, sessionOf(bytes)).then(() => this.next.get(id))
+      })(),
+    )
+  }
+
+  /** Creates small and large sessions, four at a time. */
+  async flood(count: number, returnsCookies = false): Promise<void> {
+    const create = async (): Promise<void> => {
+      const id = `anonymous-${this.#ids++}`
+      await this.next.set(id, sessionOf(this.#ids % 3 === 0 ? 0 : 16_000))
+      if (returnsCookies) await this.next.get(id)
+    }
+    for (let i = 0; i < count; i += 4) {
+      await this.cluster.net.settle(Promise.all(range(4).map(create)))
+      await this.cluster.net.advance(10)
+    }
+  }
+
+  async missing(ids: readonly string[], store?: SessionStore): Promise<string[]> {
+    const sessions = await this.cluster.net.settle(Promise.all(ids.map((id) => (store ?? this.next).get(id))))
+    return ids.filter((_, i) => sessions[i] === null)
+  }
+}
+
+const openSite = async (size: number): Promise<Site> =>
+  new Site(await start(size, { maxBytes: MAX_BYTES }, 1, { latency: 0.5 }))
+
+describe.each([1, 2, 3])('a full map of sessions on %i servers', (size) => {
+  // regression: one-client-blocks-all-logins-for-a-day, crawlers-take-a-fastify-site-down
+  it('lets everybody log in, and logs nobody out, while a client never sends a cookie back', async () => {
+    const site = await openSite(size)
+    await site.logIn(KEYS)
+    const users = range(40).map((i) => `user-${i}`)
+    for (const user of users) {
+      await site.cluster.net.settle(site.next.set(user, sessionOf()))
+      await site.flood(24) // before the browser follows the redirect
+      expect(await site.missing([user])).toEqual([])
+    }
+    expect(await site.missing([...KEYS, ...users])).toEqual([])
+    for (const member of site.cluster.members) {
+      expect(statsOf(member)).toMatchObject({ evictedUsed: 0, evictedUnused: expect.toSatisfy((count) => count > 100) })
+      expect(statsOf(member)['bytes']).toBeLessThan(1.05 * MAX_BYTES)
+      expect([member.warnings, isReported(member)]).toEqual([[], false])
+    }
+  })
+
+  it('logs nobody out for such a client, although the users nearly fill the map', async () => {
+    const site = await openSite(size)
+    await site.logIn(KEYS, size === 3 ? 5500 : 3900)
+    expect(Math.max(...site.cluster.members.map((member) => statsOf(member)['bytes'] ?? 0))).toBeGreaterThan(850_000)
+    await site.flood(300)
+    await site.logIn(['late'])
+    expect(await site.missing([...KEYS, 'late'])).toEqual([])
+    for (const member of site.cluster.members) expect(statsOf(member)['bytes']).toBeLessThan(1.25 * MAX_BYTES)
+  })
+
+  // regression: full-session-map-is-not-reported
+  it('logs the idle users out first, and reports that, if the client does send its cookies back', async () => {
+    const site = await openSite(size)
+    const { net, members } = site.cluster
+    const [active, idle] = [KEYS.slice(0, 20), KEYS.slice(20)]
+    await site.logIn(KEYS)
+    for (let round = 0; round < 20; round++) {
+      await net.settle(site.next.set(`user-${round}`, sessionOf()))
+      await site.flood(8, true)
+      expect(await site.missing([`user-${round}`])).toEqual([])
+      await site.flood(16, true)
+      expect(await site.missing(active, site.stores[0])).toEqual([]) // some of these reads reach only a backup
+    }
+    expect(await site.missing(idle)).toEqual(idle)
+    for (const member of members) {
+      expect([member.warnings[0], isReported(member)]).toEqual(['ERR_STORE_FULL', true])
+      expect(statsOf(member)['bytes']).toBeLessThan(1.25 * MAX_BYTES)
+    }
+    await net.fastForward(601_000)
+    expect(members.some(isReported)).toBe(false)
+  })
+
+  it('undoes no logout, and lets no running request bring an evicted session back', async () => {
+    const site = await openSite(size)
+    const { net } = site.cluster
+    const store = site.next
+    await site.logIn(['out', 'evicted'])
+    const load = async (id: string) => store.createSession({} as never, (await store.get(id)) as session.SessionData)
+    const [out, evicted] = await net.settle(Promise.all([load('out'), load('evicted')]))
+    await net.settle(site.next.destroy('out'))
+    await site.flood(400, true)
+    await net.settle(store.set('out', sessionOf()))
+    for (const [id, running] of Object.entries({ out, evicted }))
+      await net.settle(store.touch(id, running).then(() => store.set(id, Object.assign(running, { seen: 1 }))))
+    expect(await site.missing(['out', 'evicted'])).toEqual(['out', 'evicted'])
+  })
+})
+
+describe('a full map of sessions', () => {
+  it('counts a session as used if it has replaced one whose cookie had come back', async () => {
+    const site = await openSite(1)
+    const { net } = site.cluster
+    const store = site.next
+    session({ store, secret: 'test', resave: false, saveUninitialized: false, genid: () => 'express' })
+    await net.settle(store.set('old', sessionOf()))
+    const request = { sessionID: 'old', sessionStore: store, headers: {}, session: undefined as unknown as object }
+    const loaded = await net.settle(new Promise<unknown>((resolve) => store.get('old', (_, data) => resolve(data))))
+    store.createSession(request as never, loaded as session.SessionData)
+    await net.settle(new Promise((resolve) => store.regenerate(request as never, resolve)))
+    const ofFastify = {
+      ...sessionOf(),
+      isModified: () => true,
+      [Symbol('request')]: { cookies: { id: 'old.signature' } },
+    }
+    await net.settle(Promise.all([store.set('express', request.session), store.set('fastify', ofFastify)]))
+    await net.settle(store.set('first visit', sessionOf()).then(() => store.all()))
+    await site.flood(400)
+    expect(await site.missing(['express', 'fastify', 'first visit'])).toEqual(['first visit'])
+  })
+
+  it('keeps what it has evicted away, and remembers who has come back, through crashes and restarts', async () => {
+    const cluster = await start(0, { maxBytes: MAX_BYTES }, 1, { latency: 0.5 })
+    const { net, members, add } = cluster
+    const options = { dataDir: '/data', join: ['n0', 'n1', 'n2'] }
+    for (let i = 0; i < 3; i++) await add(undefined, options)
+    await net.settle(Promise.all(members.map(({ map }) => map.ready())))
+    const site = new Site(cluster)
+    const restart = async (indexes: readonly number[]): Promise<void> => {
+      const maps = []
+      for (const i of indexes) {
+        const node = await net.restart((members[i] as Member).node)
+        maps.push((members[i] = { node, map: node.shardedMap('m', { maxBytes: MAX_BYTES }), warnings: [] }).map)
+        site.stores[i] = new SessionStore((members[i] as Member).map)
+      }
+      await net.settle(Promise.all(maps.map((map) => map.ready())))
+    }
+    const visitors = KEYS.map((key) => `visitor ${key}`)
+    await net.settle(Promise.all(visitors.map((id) => site.next.set(id, sessionOf()))))
+    await site.logIn(KEYS)
+    await net.advance(300)
+    for (const { node } of members) net.cutPower(node)
+    await restart([0, 1, 2])
+    net.crash(members[2].node)
+    site.stores.pop()
+    await net.advance(8000)
+    await site.flood(600)
+    await restart([2])
+    expect([await site.missing(KEYS), await site.missing(visitors)]).toEqual([[], visitors])
+    for (const { node } of members) net.cutPower(node)
+    await restart([0, 1, 2])
+    expect([await site.missing(KEYS), await site.missing(visitors)]).toEqual([[], visitors])
+  })
+
+  it('keeps a member with less memory within its limit', async () => {
+    const cluster = await start(1, {}, 1, { latency: 0.5 })
+    const small = await cluster.add({ maxBytes: MAX_BYTES, weight: 1e-6 })
+    await cluster.net.settle(small.map.ready())
+    const site = new Site(cluster)
+    await site.logIn(KEYS)
+    await site.flood(400)
+    expect([await site.missing(KEYS), (statsOf(small)['bytes'] ?? 0) < 1.05 * MAX_BYTES]).toEqual([[], true])
+  })
+})
+
+// regression: full-session-map-is-not-reported
+it('reports a plain map that refuses writes', async () => {
+  const { members, all } = await start(1, { maxBytes: 20_000 })
+  await all((key) => members[0].map.set(key, 1).catch(() => {}))
+  expect([members[0].warnings, isReported(members[0])]).toEqual([['ERR_STORE_FULL'], true])
+})
+
+describe('a full cache', () => {
+  // regression: full-cache-evicts-fresh-entries
+  it.each([1, 3])('keeps the newest entries and the hot ones, on %i members', async (size) => {
+    const { net, members } = await start(size, { maxBytes: (size === 1 ? 1 : 2 / 3) * 2000 * 10_800 })
+    const cache = new KeyvStore(members[0].map)
+    const page = 'x'.repeat(10_000)
+    const countKept = async (count: number, prefix: string): Promise<number> =>
+      (await net.settle(Promise.all(range(count).map((i) => cache.get(`${prefix}-${i}`))))).filter(Boolean).length
+    await net.settle(Promise.all(range(50).map((i) => cache.set(`hot-${i}`, page))))
+    let lost = 0
+    for (const round of range(50)) {
+      await net.settle(Promise.all(range(100).map((i) => cache.set(`page-${round}-${i}`, page))))
+      expect(await countKept(50, 'hot')).toBe(50)
+      if (round >= 2) lost += 100 - (await countKept(100, `page-${round - 2}`))
+      await net.advance(100)
+    }
+    expect(lost).toBeLessThan(48)
+    expect(members.some(isReported)).toBe(false)
+  })
+
+  // regression: chosen-cache-keys-stall-a-server
+  it('does no more work for a write after a client has crowded one shard', async () => {
+    const cluster = await start(0)
+    const { net, add } = cluster
+    const { node, map } = await add({ maxBytes: MAX_BYTES }, { dataDir: '/data' })
+    const cache = new KeyvStore(map)
+    const chosen: string[] = []
+    for (let i = 0; chosen.length < 4000; i++) if (shardOf(`::${i}`) === 0) chosen.push(`${i}`)
+    await net.settle(Promise.all(range(6000).map((i) => cache.set(`page-${i}`, 'nothing found'))))
+    await net.settle(Promise.all(chosen.map((key) => cache.set(key, 'nothing found'))))
+    const walks = vi.spyOn(ShardCopy.prototype, 'entries', 'get')
+    await net.settle(cache.set('/', 'x'.repeat(200_000)))
+    expect(walks.mock.calls.length).toBeLessThan(2 * 4096)
+    const snapshots = vi.spyOn(ShardCopy.prototype, 'write')
+    for (const key of chosen.slice(-100)) await net.settle(cache.set(key, 'new value').then(() => cache.get(key)))
+    expect(snapshots.mock.contexts.filter((copy) => (copy as ShardCopy).size > 100).length).toBeLessThan(10)
+    vi.restoreAllMocks()
+    net.cutPower(node)
+    const restarted = new KeyvStore((await net.restart(node)).shardedMap('m', { maxBytes: MAX_BYTES }))
+    const values = await net.settle(Promise.all(chosen.slice(-100).map((key) => restarted.get(key))))
+    expect(new Set(values)).toEqual(new Set(['new value']))
+  })
+})

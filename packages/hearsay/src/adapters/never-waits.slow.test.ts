@@ -1,0 +1,145 @@
+/** With `timeoutMs: 0`, no request waits for a limiter, and a client exceeds its limit by no more than the guide says. */
+import { randomInt } from 'hearsay-common'
+import { expect, it } from 'vitest'
+import { type Member, start } from '../../../../test/features/sharded-map/cluster.ts'
+import { randomStream } from '../../../../test/simulation/whole-node/plan.ts'
+import { sample } from '../../../../test/support/size.ts'
+import { RateLimitStore } from './express-rate-limit/index.ts'
+import { createStore } from './fastify-rate-limit/index.ts'
+import { ThrottlerStore } from './nestjs-throttler/index.ts'
+import { RateLimiterHearsay } from './rate-limiter-flexible/index.ts'
+
+const NEVER = { timeoutMs: 0 }
+const LIMIT = 200
+/** 250 ms and two round trips. */
+const PERIOD_MS = 250 + 3
+
+/** Each returns a function that counts one request, and resolves with the total. */
+const LIMITERS: Record<
+  string,
+  (map: Member['map'], options: { timeoutMs?: number }) => (key: string) => Promise<number>
+> = {
+  'express-rate-limit'(map, options) {
+    const store = new RateLimitStore(map, options)
+    store.init({ windowMs: 3_600_000 })
+    return async (key) => (await store.increment(key)).totalHits
+  },
+  '@fastify/rate-limit'(map, options) {
+    const store = new (createStore(map, options))({}).child({ routeInfo: { method: 'GET', url: '/' } })
+    return (key) => new Promise((resolve) => store.incr(key, (_, sum) => resolve(sum?.current ?? 0), 3_600_000, 1e9))
+  },
+  '@nestjs/throttler'(map, options) {
+    const store = new ThrottlerStore(map, options)
+    return async (key) => (await store.increment(key, 3_600_000, 1e9, 1000, 'default')).totalHits
+  },
+  'rate-limiter-flexible'(map, options) {
+    const limiter = new RateLimiterHearsay({ storeClient: map, points: 1e9, duration: 3600, ...options })
+    return async (key) => (await limiter.consume(key)).consumedPoints
+  },
+}
+const express = LIMITERS['express-rate-limit'] as (typeof LIMITERS)[string]
+
+it.each(Object.entries(LIMITERS))(
+  'answers for %s at once, and adds the counts of all processes up',
+  async (_, open) => {
+    const { net, members, all } = await start(3, {}, 1, { latency: 10 })
+    const limiters = members.map(({ map }) => open(map, NEVER))
+    const startedAt = net.now
+    for (const count of [1, 2]) for (const hit of limiters) expect(new Set(await all(hit))).toEqual(new Set([count]))
+    expect(net.now - startedAt).toBeLessThan(1)
+    await net.advance(300)
+    expect(new Set(await all(open(members[0].map, {})))).toEqual(new Set([7]))
+  },
+)
+
+it.each(Object.entries(LIMITERS))(
+  'lets 5 of 600 parallel requests pass a limit of 5 in %s by default',
+  async (_, open) => {
+    const { net, members } = await start(3, {}, 1, { latency: 0.5 })
+    const limiters = members.map(({ map }) => open(map, {}))
+    const counts = await net.settle(
+      Promise.all(limiters.flatMap((hit) => Array.from({ length: 200 }, () => hit('ip')))),
+    )
+    expect(counts.sort((a, b) => a - b)).toEqual(Array.from({ length: 600 }, (_, i) => i + 1))
+  },
+)
+
+it('hands its counts over when its process leaves, and hears of a reset, a refund and a new window', async () => {
+  const { net, members, all } = await start(3, {}, 1, { latency: 0.5 })
+  const [a, b, c] = members.map(({ map }) => new RateLimitStore(map, NEVER)) as [
+    RateLimitStore,
+    RateLimitStore,
+    RateLimitStore,
+  ]
+  const seenBy = async (store: RateLimitStore): Promise<unknown[]> => {
+    await all((key) => store.get(key))
+    await net.advance(300)
+    return [...new Set(await all(async (key) => (await store.get(key))?.totalHits))]
+  }
+  for (let i = 0; i < 3; i++) await all((key) => c.increment(key))
+  await all((key) => c.decrement(key))
+  await net.settle(members[2].node.leave())
+  expect(await seenBy(a)).toEqual([2])
+  await all((key) => a.increment(key).then(() => b.resetKey(key)))
+  expect([await seenBy(a), await seenBy(b)]).toEqual([[undefined], [undefined]])
+  await all((key) => a.increment(key))
+  await net.advance(58_000)
+  await all((key) => b.increment(key))
+  expect(await seenBy(b)).toEqual([2])
+  await net.advance(2000)
+  expect([await seenBy(a), await seenBy(b)]).toEqual([[undefined], [undefined]])
+})
+
+it.for(sample([1, 2, 3, 4, 5, 6]))('holds its bound through floods, deploys and crashes (%i)', async (seed) => {
+  const { net, members, add } = await start(3, { maxBytes: 4_000_000 }, seed, { latency: 0.5, trace: 'off' })
+  const random = randomStream(seed, 'requests')
+  const serverOf = (member: Member) => ({ ...member, hit: express(member.map, NEVER) })
+  const servers = members.map(serverOf)
+  /** The times during which some keys had no owner that answered, or that had all of their counts. */
+  const faults: { from: number; to: number }[] = []
+  const clients: { key: string; requests: { at: number; server: string; count: number }[] }[] = []
+  const stops = [net.setInterval(() => void clients.push({ key: `client-${clients.length}`, requests: [] }), 900)]
+  let junk = 0
+  stops.push(
+    net.setInterval(() => {
+      for (const [i, { key, requests }] of clients.slice(-8).entries()) {
+        const server = servers[randomInt(random, servers.length)] as (typeof servers)[number]
+        const request = { at: net.now, server: server.node.name, count: Infinity }
+        if (randomInt(random, 8) <= i)
+          requests.push(request) && void server.hit(key).then((count) => (request.count = count))
+      }
+      for (let i = 0; i < 4; i++) void servers[0]?.hit(`junk-${junk++}`) // more keys than a process remembers
+    }, 10),
+  )
+  for (const how of ['deploy', 'crash', 'deploy', 'crash']) {
+    await net.advance(6000 + randomInt(random, 2000))
+    const from = net.now
+    if (how === 'crash') net.crash((servers.shift() as Member).node)
+    const member = await add()
+    await net.settle(member.map.ready())
+    servers.push(serverOf(member))
+    if (how === 'deploy') await net.settle((servers.shift() as Member).node.leave())
+    else faults.push({ from: from - 400, to: net.now + 500 })
+  }
+  for (const stop of stops) stop()
+  await net.advance(1000)
+
+  let judged = 0
+  for (const { key, requests } of clients) {
+    const passed = requests.filter(({ count }) => count <= LIMIT)
+    const reachedAt = requests[LIMIT - 1]?.at ?? Infinity
+    expect(
+      requests.slice(0, LIMIT).filter(({ count }) => count > LIMIT),
+      `${key} was limited early`,
+    ).toEqual([])
+    for (const name of new Set(passed.map(({ server }) => server))) {
+      const own = passed.filter(({ server }) => server === name)
+      expect(own.length, `${key} on ${name}`).toBeLessThanOrEqual(LIMIT)
+      const excess = own.filter(({ at }) => at > reachedAt + PERIOD_MS)
+      if (faults.some(({ from, to }) => from < (requests.at(-1)?.at ?? 0) && to > (requests[0]?.at ?? 0))) continue
+      judged += Number(excess.length > 0)
+      expect((excess.at(-1)?.at ?? 0) - (excess[0]?.at ?? 0), `${key} on ${name}`).toBeLessThanOrEqual(PERIOD_MS)
+    }
+  }
+  expect(judged).toBeGreaterThan(5)
+})

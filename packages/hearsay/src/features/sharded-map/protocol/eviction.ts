@@ -1,0 +1,165 @@
+import { copyString } from 'hearsay-common'
+import type { Link } from './link.ts'
+import type { Victim } from './records.ts'
+import { type Entry, sizeOf, USES, withIndex } from './shard-copy.ts'
+import type { Shard, ShardTable } from './shard-table.ts'
+import { SHARD_COUNT } from './shards.ts'
+
+/** The `unused` entries always get this share of `maxBytes`, so that a new one lasts until its first read. */
+const UNUSED_SHARE = 1 / 5
+/** Above this share of `maxBytes`, the other holders hear of a read at the next tick. */
+const NEARLY_FULL = 3 / 4
+/** A search looks at this many entries, and takes the oldest sixteenth of them. */
+const SAMPLE = { size: 1024, share: 1 / 16 } as const
+/** How long an owner has to evict an entry, before it can be chosen again. */
+const REQUEST_MS = 10_000
+/** The reads of this many keys are reported without waiting. */
+const MAX_READS = 4096
+
+/** What can be evicted. Tombstones have a limit of their own. */
+type Kind = 'unused' | 'used' | 'tombstone'
+
+/** The services that {@link Eviction} needs from the replication protocol. */
+export interface EvictionOwner {
+  maxBytes(): number
+  /** Whether `used` entries stay for as long as they fit in `maxBytes`, although the map then exceeds that. */
+  favorsUsed(): boolean
+  elapsed(): number
+  /** Returns a shard if this node serves it. */
+  open(id: number): Shard | undefined
+  remove(shard: Shard, keys: readonly string[]): void
+  /** Returns the links to a shard's other holders. */
+  holdersOf(id: number): readonly Link[]
+  /** Returns the link to a shard's owner, if that is another member. */
+  ownerOf(id: number): Link | undefined
+  /** Called when this node has evicted a `used` entry. */
+  onUsedEvicted(): void
+}
+
+/**
+ * Keeps the sessions or the cached values on one member within its `maxBytes`, by a segmented LRU (Karedla, Love and Wherry,
+ * "Caching Strategies to Improve Disk System Performance", 1994). Entries that nobody has read go first, so a crawler or a flood
+ * displaces only its own. A member chooses among all of its copies, and the owners remove them with ordinary writes.
+ */
+export class Eviction {
+  /** The number of entries that this node has evicted as their owner. */
+  readonly counts: { unused: number; used: number } = { unused: 0, used: 0 }
+  readonly #table: ShardTable
+  readonly #owner: EvictionOwner
+  /** The keys whose reads the other holders have not heard of, with their shards. */
+  readonly #reads = new Map<string, number>()
+  /** The next victims, the oldest last. */
+  readonly #candidates: Record<Kind, (Victim & { readonly usedAt: number })[]> = { unused: [], used: [], tombstone: [] }
+  readonly #requestedAt = new WeakMap<Entry, number>()
+  #hasFirstRead = false
+  #hand = 0
+
+  constructor(table: ShardTable, owner: EvictionOwner) {
+    this.#table = table
+    this.#owner = owner
+  }
+
+  /** Whether the other holders need the reads soon, because they might otherwise evict those keys. */
+  get isUrgent(): boolean {
+    const isNearlyFull = this.#table.bytes > NEARLY_FULL * this.#owner.maxBytes()
+    return this.#hasFirstRead || this.#reads.size >= MAX_READS || (this.#reads.size > 0 && isNearlyFull)
+  }
+
+  onRead(id: number, key: string, isFirst: boolean): void {
+    if (!this.#reads.has(key)) this.#reads.set(copyString(key), id) // it may be a slice of a large header
+    this.#hasFirstRead ||= isFirst
+  }
+
+  sendReads(): void {
+    for (const [key, shard] of this.#reads)
+      for (const link of this.#owner.holdersOf(shard)) link.send({ type: 'used', shard, key })
+    this.#reads.clear()
+    this.#hasFirstRead = false
+  }
+
+  /**
+   * Makes up for the writes since the last call. It frees at most twice what they have added. A map that a failover has
+   * overfilled therefore shrinks slowly, and loses little if the missing member soon returns.
+   */
+  makeRoom(): void {
+    const table = this.#table
+    const maxBytes = this.#owner.maxBytes()
+    let { bytes, unusedBytes } = table
+    const target = Math.max(maxBytes, bytes - 2 * table.growth)
+    table.growth = 0
+    while (bytes > target) {
+      const isUnused = unusedBytes > UNUSED_SHARE * maxBytes
+      if (!isUnused && this.#owner.favorsUsed() && bytes - unusedBytes <= maxBytes) return
+      const freed = this.#evictOldest(isUnused ? 'unused' : 'used')
+      if (freed === undefined) return
+      bytes -= freed
+      if (isUnused) unusedBytes -= freed
+    }
+  }
+
+  /** Makes room for one more tombstone, among those of the shards that this node serves. */
+  limitTombstones(max: number): void {
+    for (let i = 0; i < 2 && this.#table.tombstones > max; i++) this.#evictOldest('tombstone')
+  }
+
+  /** Evicts the victim of another holder, unless that holder has missed a write or a read of it. */
+  onRequest(link: Link, victim: Victim): void {
+    const { shard: id, key, version, use } = victim
+    const shard = this.#owner.open(id)
+    const entry = shard?.get(key)
+    if (shard === undefined || entry?.version !== version || entry.use === USES.kept) return
+    if (entry.use > use || this.#reads.has(key)) link.send({ type: 'used', shard: id, key })
+    else this.#remove(shard, victim)
+  }
+
+  /** Returns the memory that the eviction will free, or undefined if there is nothing to evict. */
+  #evictOldest(kind: Kind): number | undefined {
+    for (;;) {
+      if (this.#candidates[kind].length === 0) this.#search(kind)
+      const victim = this.#candidates[kind].pop()
+      if (victim === undefined) return undefined
+      const { shard: id, key, version, use, usedAt } = victim
+      const shard = this.#owner.open(id)
+      const entry = this.#table.get(id)?.get(key)
+      if (entry?.version !== version || entry.use !== use || entry.usedAt !== usedAt) continue
+      const bytes = sizeOf(key, entry)
+      const freed = withIndex((this.#table.get(id) as Shard).bytes - bytes, bytes)
+      this.#requestedAt.set(entry, this.#owner.elapsed())
+      if (shard !== undefined) this.#remove(shard, victim)
+      else if (kind === 'tombstone') continue
+      else this.#owner.ownerOf(id)?.send({ type: 'evict', shard: id, key, version, use })
+      return freed
+    }
+  }
+
+  #remove(shard: Shard, { key, use }: Victim): void {
+    this.#owner.remove(shard, [key])
+    if (use === USES.unused) this.counts.unused++
+    if (use !== USES.used) return
+    this.counts.used++
+    this.#owner.onUsedEvicted()
+  }
+
+  /** Samples the next shards. A shard's number says nothing about the age of its keys, so the sample is a random one. */
+  #search(kind: Kind): void {
+    const found: (Victim & { readonly usedAt: number })[] = []
+    const requestedBefore = this.#owner.elapsed() - REQUEST_MS
+    for (let left = SHARD_COUNT; left > 0 && found.length < SAMPLE.size; left--) {
+      const shard = this.#table.get((this.#hand = (this.#hand + 1) % SHARD_COUNT))
+      if (shard === undefined || !mayHave(shard, kind)) continue
+      for (const [key, entry] of shard.copy.entries) {
+        const { version, use, usedAt, isTombstone } = entry
+        const isFree = shard.get(key) === entry && (this.#requestedAt.get(entry) ?? -Infinity) < requestedBefore
+        if (isFree && (kind === 'tombstone' ? isTombstone : use === USES[kind]))
+          found.push({ shard: shard.id, key, version, use, usedAt })
+      }
+    }
+    found.sort((a, b) => b.usedAt - a.usedAt || b.version - a.version)
+    this.#candidates[kind] = found.slice(-Math.ceil(SAMPLE.share * found.length))
+  }
+}
+
+function mayHave({ copy, state }: Shard, kind: Kind): boolean {
+  if (kind === 'tombstone') return copy.tombstones > 0 && state === 'serving'
+  return kind === 'unused' ? copy.unusedBytes > 0 : copy.bytes > copy.unusedBytes
+}
