@@ -1,24 +1,41 @@
 /**
- * `npm run bench -- express-service [--processes N]… [--rate PER_SECOND]… [--rounds N] [--warm-up REQUESTS]`: whole requests
- * of an Express service with a rate limit and a session. They go to the processes in turn, and one in ten changes its
- * session. The rival is one unencrypted Redis with connect-redis and rate-limit-redis, and its CPU counts too.
+ * `npm run bench -- express-service [--processes N]… [--rate PER_SECOND]… [--delay MS] [--node MAJOR] [--rounds N]
+ * [--warm-up REQUESTS] [SYSTEM…]`: whole requests of an Express service with a rate limit and a session. They go to the processes
+ * in turn, and one in ten changes its session. The rival is one unencrypted Redis with connect-redis and rate-limit-redis, and
+ * its CPU counts too. `--delay` adds a one-way delay between the servers, and to Redis. It takes about 15 minutes.
+ *
+ * The compiler needs about 100,000 requests to finish. Each system is therefore measured twice: early, and after the warm-up.
  */
+import { mkdtempSync, rmSync } from 'node:fs'
 import { Agent, get } from 'node:http'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { quantile } from '../../packages/lab/src/experiments/measure.ts'
 import { PeerServer } from '../../test/support/peer-server.ts'
+import { HOSTS } from '../support/delayed-link.ts'
+import { runIn } from '../support/environment.ts'
 import { ForkedProcess } from '../support/forked-process.ts'
 import { cpuSeconds } from '../support/process-cost.ts'
-import { prepareRedis } from '../support/redis.ts'
+import { select } from '../support/select.ts'
 import { summarize } from '../support/statistics.ts'
 import { integers } from '../topics/brokers/compare.ts'
 import type { Command, Result, System } from './service-process.ts'
 
 const SCRIPT = fileURLToPath(new URL('service-process.js', import.meta.url))
-const SYSTEMS: readonly System[] = ['hearsay', 'redis', 'redis-disable-touch']
+/** These are compared with `redis`. */
+const SYSTEMS: readonly System[] = [
+  'exact',
+  'never-waits',
+  'exact-on-disk',
+  'never-waits-on-disk',
+  'redis-disable-touch',
+]
+/** The number of requests before the early measurement. */
+const EARLY_REQUESTS = 5000
 const USERS = 500
 const ROUND_SECONDS = 3
 const FIGURES = ['CPU per request', 'median latency', 'p99 latency'] as const
@@ -30,23 +47,35 @@ class Service {
   readonly #cookies: string[] = []
   #requests = 0
 
-  async start(system: System, count: number, warmUp: number): Promise<this> {
-    const redis = system === 'hearsay' ? undefined : await PeerServer.start('redis-server')
-    let address = redis?.address
+  async start(system: System, count: number, folder: string): Promise<this> {
+    const bind = [
+      '--bind',
+      '127.0.0.1',
+      ...(HOSTS.local === '127.0.0.1' ? [] : [HOSTS.local]),
+      '--protected-mode',
+      'no',
+    ]
+    const redis = system.startsWith('redis') ? await PeerServer.start('redis-server', bind) : undefined
+    let address = redis?.address.replace('127.0.0.1', HOSTS.remote)
     if (redis !== undefined) this.#processes.push(redis)
     for (let i = 0; i < count; i++) {
       const child = new ForkedProcess<Command, Result>(SCRIPT)
       this.#processes.push(child)
-      const started = await child.request({ system, address })
+      const dataDir = system.endsWith('on-disk') ? mkdtempSync(join(folder, 'data-')) : undefined
+      const started = await child.request({ system, address, dataDir })
       address = started.address
       this.#ports.push(started.port)
     }
     for (let user = 0; user < USERS; user++) await this.#request(user, 'login')
+    return this
+  }
+
+  /** Sends requests as fast as the service answers them, until it has had `count` in all. */
+  async warmUp(count: number): Promise<void> {
     const work = async (): Promise<void> => {
-      while (this.#requests < warmUp) await this.#randomRequest()
+      while (this.#requests < count) await this.#randomRequest()
     }
     await Promise.all(Array.from({ length: 8 }, work))
-    return this
   }
 
   /** Returns the {@link FIGURES} in milliseconds, for requests that arrive at random times. */
@@ -87,26 +116,53 @@ class Service {
   }
 }
 
-const { values } = parseArgs({
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
   options: {
     processes: { type: 'string', multiple: true, default: ['3'] },
-    rate: { type: 'string', multiple: true, default: ['100', '250'] },
+    rate: { type: 'string', multiple: true, default: ['100', '500'] },
+    delay: { type: 'string', default: '0' },
+    node: { type: 'string' },
     rounds: { type: 'string', default: '5' },
-    'warm-up': { type: 'string', default: '16000' },
+    'warm-up': { type: 'string', default: '120000' },
   },
 })
 const [rounds = 0, warmUp = 0] = integers('rounds or warm-up', [values.rounds, values['warm-up']], 1, 1e7)
+const rates = integers('rate', values.rate, 1, 100_000)
+const systems: readonly System[] = ['redis', ...select(SYSTEMS, String, positionals)]
 const median = (numbers: readonly number[]): string => summarize(numbers).median.toFixed(2)
 
-prepareRedis()
-for (const count of integers('processes', values.processes, 1, 64)) {
-  const services: Service[] = []
-  for (const system of SYSTEMS) {
-    console.error(`  … warming ${system} up`)
-    services.push(await new Service().start(system, count, warmUp))
+await runIn(values, async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'hearsay-service-'))
+  try {
+    for (const count of integers('processes', values.processes, 1, 64)) {
+      const services: Service[] = []
+      for (const system of systems) services.push(await new Service().start(system, count, folder))
+      if (warmUp > EARLY_REQUESTS)
+        await compare(services, count, EARLY_REQUESTS, rates.slice(0, 1), Math.min(3, rounds))
+      await compare(services, count, warmUp, rates, rounds)
+      await Promise.all(services.map((service) => service.stop()))
+    }
+  } finally {
+    agent.destroy()
+    rmSync(folder, { recursive: true, force: true })
   }
-  const byRate = new Map(integers('rate', values.rate, 1, 100_000).map((rate) => [rate, [] as number[][][]]))
-  for (let round = 0; round < rounds; round++) {
+})
+
+/** Prints each system's figures, and in parentheses their ratios to those of the first. */
+async function compare(
+  services: readonly Service[],
+  count: number,
+  after: number,
+  at: number[],
+  times: number,
+): Promise<void> {
+  for (const [i, service] of services.entries()) {
+    console.error(`  … warming ${systems[i]} up`)
+    await service.warmUp(after)
+  }
+  const byRate = new Map(at.map((rate) => [rate, [] as number[][][]]))
+  for (let round = 0; round < times; round++) {
     for (const [rate, results] of byRate) {
       const row: number[][] = []
       for (const service of services) row.push(await service.measure(rate))
@@ -114,16 +170,14 @@ for (const count of integers('processes', values.processes, 1, 64)) {
     }
   }
   for (const [rate, results] of byRate) {
-    console.log(`${count} processes, ${rate} requests/s`)
-    for (const [figure, title] of FIGURES.entries()) {
-      const at = (row: number[][], system: number): number => row[system]?.[figure] ?? 0
-      const cells = SYSTEMS.map((system, i) => {
-        const ratio = i === 0 ? '' : ` (hearsay: ${median(results.map((row) => at(row, 0) / at(row, i)))} ×)`
-        return `${system} ${median(results.map((row) => at(row, i)))}${ratio}`
+    console.log(`${count} processes, ${rate} requests/s, after ${after} requests`)
+    for (const [i, system] of systems.entries()) {
+      const cells = FIGURES.map((title, figure) => {
+        const of = (row: number[][], index: number): number => row[index]?.[figure] ?? 0
+        const ratio = median(results.map((row) => of(row, i) / of(row, 0)))
+        return `${title} ${median(results.map((row) => of(row, i)))} ms (${ratio})`
       })
-      console.log(`  ${title}, ms: ${cells.join(', ')}`)
+      console.log(`  ${system.padEnd(20)} ${cells.join(', ')}`)
     }
   }
-  await Promise.all(services.map((service) => service.stop()))
 }
-agent.destroy()

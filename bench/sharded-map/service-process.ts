@@ -11,15 +11,17 @@ import { SessionStore } from 'hearsay/express-session'
 import { shardedMap } from 'hearsay/plugins'
 import { RedisStore as RedisLimits } from 'rate-limit-redis'
 import { createClient } from 'redis'
+import { HOSTS } from '../support/delayed-link.ts'
 import { serveParent } from '../support/forked-process.ts'
 
-/** Where the sessions and the counts are. */
-export type System = 'hearsay' | 'redis' | 'redis-disable-touch'
+/** Where the sessions and the counts are. A limiter that never waits has `timeoutMs: 0`. */
+export type System = 'redis' | 'redis-disable-touch' | `${'exact' | 'never-waits'}${'' | '-on-disk'}`
 
 /** Starts the service. `address` is that of Redis, or of a seed. */
 export interface Command {
   readonly system: System
   readonly address: string | undefined
+  readonly dataDir: string | undefined
 }
 
 /** The service's HTTP port, and the address for the next process. */
@@ -28,13 +30,14 @@ export interface Result {
   readonly address: string | undefined
 }
 
-async function openStores({ system, address }: Command): Promise<[session.Store, Store, string | undefined]> {
-  if (system === 'hearsay') {
-    const options = { bind: '127.0.0.1:0', key: Buffer.alloc(32, 1), join: address ?? [] }
-    const node = await createNode({ ...options, plugins: [shardedMap()] })
+async function openStores({ system, address, dataDir }: Command): Promise<[session.Store, Store, string | undefined]> {
+  if (!system.startsWith('redis')) {
+    const options = { bind: `${HOSTS.local}:0`, advertise: HOSTS.remote, key: Buffer.alloc(32, 1), join: address ?? [] }
+    const node = await createNode({ ...options, dataDir, plugins: [shardedMap()] })
+    const limiter = system.startsWith('never-waits') ? { timeoutMs: 0 } : {}
     const maps = [node.shardedMap('sessions'), node.shardedMap('limits')] as const
     await Promise.all(maps.map((map) => map.ready()))
-    return [new SessionStore(maps[0]), new RateLimitStore(maps[1]), node.address]
+    return [new SessionStore(maps[0]), new RateLimitStore(maps[1], limiter), node.address]
   }
   const client = await createClient({ url: `redis://${address}` }).connect()
   const sendCommand = (...command: string[]): Promise<string> => client.sendCommand(command)
