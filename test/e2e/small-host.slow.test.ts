@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { expect, it, onTestFinished } from 'vitest'
+import { requirePrivateMachine } from '../support/private-machine.ts'
 import { builtScript } from '../support/project.ts'
 import { runProgram } from '../support/run-program.ts'
 import { tracked } from '../support/tracked-child.ts'
@@ -23,18 +24,16 @@ it.each([1, 64])(
 )
 
 // regression: closed-terminal-leaves-a-process-that-never-exits
-it.runIf(existsSync('/usr/bin/script') && process.platform === 'linux')(
-  'ends with its terminal, although pino logs to it',
-  async () => {
-    const terminal = tracked(spawn('script', ['-qfc', `exec '${process.execPath}' '${SCRIPT}' serve`, '/dev/null']))
-    let output = ''
-    terminal.stdout?.on('data', (data) => (output += String(data)))
-    await waitUntil('it listens', () => output.includes('listening'))
-    const pid = Number(/"pid":(\d+)/.exec(output)?.[1])
-    const isRunning = (): boolean =>
-      existsSync(`/proc/${pid}`) && !readFileSync(`/proc/${pid}/stat`, 'utf8').includes(') Z ')
-    onTestFinished(() => void (isRunning() && process.kill(pid, 'SIGKILL')))
-    terminal.kill('SIGKILL')
-    await waitUntil('it has ended', () => !isRunning())
-  },
-)
+it('ends with its terminal, although pino logs to it', async (context) => {
+  requirePrivateMachine(context) // for util-linux and /proc
+  const terminal = tracked(spawn('script', ['-qfc', `exec '${process.execPath}' '${SCRIPT}' serve`, '/dev/null']))
+  let output = ''
+  terminal.stdout?.on('data', (data) => (output += String(data)))
+  await waitUntil('it listens', () => output.includes('listening'))
+  const pid = Number(/"pid":(\d+)/.exec(output)?.[1])
+  const isRunning = (): boolean =>
+    existsSync(`/proc/${pid}`) && !readFileSync(`/proc/${pid}/stat`, 'utf8').includes(') Z ')
+  onTestFinished(() => void (isRunning() && process.kill(pid, 'SIGKILL')))
+  terminal.kill('SIGKILL')
+  await waitUntil('it has ended', () => !isRunning())
+})

@@ -169,7 +169,7 @@ export async function runScenario(backend: 'hearsay' | 'redis', rounds: number):
   const fill = async (returnsCookies: boolean, meanwhile: (user: object) => Promise<void>): Promise<void> => {
     const remember = async (bytes: number, user: object): Promise<void> => {
       const code = await get(`/remember?bytes=${bytes}`, user)
-      if (code !== null) seen.problems.push(`a session could not be saved: ${String(code)}`)
+      if (code !== null) seen.problems.push(`a session could not be saved: ${JSON.stringify(code)}`)
     }
     await inParallel(20, ANONYMOUS.count, async () => {
       const [client, user, i] = [{}, {}, seen.anonymous++]

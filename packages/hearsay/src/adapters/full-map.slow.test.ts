@@ -161,7 +161,7 @@ describe('a full map of sessions', () => {
       for (const i of indexes) {
         const node = await net.restart((members[i] as Member).node)
         maps.push((members[i] = { node, map: node.shardedMap('m', { maxBytes: MAX_BYTES }), warnings: [] }).map)
-        site.stores[i] = new SessionStore((members[i] as Member).map)
+        site.stores[i] = new SessionStore(members[i].map)
       }
       await net.settle(Promise.all(maps.map((map) => map.ready())))
     }
@@ -180,6 +180,49 @@ describe('a full map of sessions', () => {
     for (const { node } of members) net.cutPower(node)
     await restart([0, 1, 2])
     expect([await site.missing(KEYS), await site.missing(visitors)]).toEqual([[], visitors])
+  })
+
+  it.each(['crashes', 'leaves', 'is paused'])('remembers who has come back while a member %s', async (fault) => {
+    const site = await openSite(3)
+    const { net, members, all } = site.cluster
+    const { node } = members[2]
+    site.stores.pop()
+    await all((key) => site.next.set(key, sessionOf()))
+    if (fault === 'is paused') net.pause(node)
+    await net.advance(20_000)
+    await all((key) => site.next.get(key))
+    if (fault === 'crashes') net.crash(node)
+    if (fault === 'leaves') await net.settle(node.leave())
+    await net.advance(8000)
+    if (fault === 'is paused') net.resume(node)
+    await net.advance(10_000)
+    await site.flood(400)
+    expect(await site.missing(KEYS)).toEqual([])
+  })
+
+  it('logs nobody out on a member that has the map open without a store', async () => {
+    const cluster = await start(2, { maxBytes: MAX_BYTES }, 1, { latency: 0.5 })
+    const site = new Site({ ...cluster, members: cluster.members.slice(0, 1) as never })
+    await site.logIn(KEYS, 3900)
+    await site.flood(300)
+    expect(await site.missing(KEYS)).toEqual([])
+  })
+
+  it('lets no login that is still streaming undo a logout whose tombstone has been evicted', async () => {
+    const site = await openSite(2)
+    const { net } = site.cluster
+    const store = site.next
+    session({ store, secret: 'test', resave: false, saveUninitialized: false, genid: ({ url }) => url })
+    const stream = (url: string): object => {
+      const request = { url, sessionStore: store, headers: {}, res: { headersSent: true }, session: {} }
+      Reflect.get(store, 'generate')(request)
+      return request.session
+    }
+    const early = stream('early')
+    await net.settle(net.sleep(10).then(() => site.next.destroy('early')))
+    for (const i of range(30)) await net.settle(Promise.all(range(100).map((j) => site.next.destroy(`${i} ${j}`))))
+    await net.settle(Promise.all([store.set('early', early), store.set('late', stream('late'))]))
+    expect(await site.missing(['early', 'late'])).toEqual(['early'])
   })
 
   it('keeps a member with less memory within its limit', async () => {
@@ -218,6 +261,13 @@ describe('a full cache', () => {
     }
     expect(lost).toBeLessThan(48)
     expect(members.some(isReported)).toBe(false)
+  })
+
+  it('keeps a new value that is larger than the share of the unread ones', async () => {
+    const { net, members } = await start(1, { maxBytes: 3 * MAX_BYTES })
+    const cache = new KeyvStore(members[0].map)
+    for (const i of range(6))
+      expect(await net.settle(cache.set(`${i}`, 'x'.repeat(MAX_BYTES)).then(() => cache.get(`${i}`)))).toBeTruthy()
   })
 
   // regression: chosen-cache-keys-stall-a-server

@@ -4,7 +4,7 @@ import { expect, it } from 'vitest'
 import { type Member, start } from '../../../../test/features/sharded-map/cluster.ts'
 import { randomStream } from '../../../../test/simulation/whole-node/plan.ts'
 import { sample } from '../../../../test/support/size.ts'
-import { RateLimitStore } from './express-rate-limit/index.ts'
+import { type LimiterOptions, RateLimitStore } from './express-rate-limit/index.ts'
 import { createStore } from './fastify-rate-limit/index.ts'
 import { ThrottlerStore } from './nestjs-throttler/index.ts'
 import { RateLimiterHearsay } from './rate-limiter-flexible/index.ts'
@@ -15,10 +15,7 @@ const LIMIT = 200
 const PERIOD_MS = 250 + 3
 
 /** Each returns a function that counts one request, and resolves with the total. */
-const LIMITERS: Record<
-  string,
-  (map: Member['map'], options: { timeoutMs?: number }) => (key: string) => Promise<number>
-> = {
+const LIMITERS: Record<string, (map: Member['map'], options: LimiterOptions) => (key: string) => Promise<number>> = {
   'express-rate-limit'(map, options) {
     const store = new RateLimitStore(map, options)
     store.init({ windowMs: 3_600_000 })
@@ -41,7 +38,7 @@ const express = LIMITERS['express-rate-limit'] as (typeof LIMITERS)[string]
 
 it.each(Object.entries(LIMITERS))(
   'answers for %s at once, and adds the counts of all processes up',
-  async (_, open) => {
+  async (_name, open) => {
     const { net, members, all } = await start(3, {}, 1, { latency: 10 })
     const limiters = members.map(({ map }) => open(map, NEVER))
     const startedAt = net.now
@@ -54,7 +51,7 @@ it.each(Object.entries(LIMITERS))(
 
 it.each(Object.entries(LIMITERS))(
   'lets 5 of 600 parallel requests pass a limit of 5 in %s by default',
-  async (_, open) => {
+  async (_name, open) => {
     const { net, members } = await start(3, {}, 1, { latency: 0.5 })
     const limiters = members.map(({ map }) => open(map, {}))
     const counts = await net.settle(
@@ -72,7 +69,6 @@ it('hands its counts over when its process leaves, and hears of a reset, a refun
     RateLimitStore,
   ]
   const seenBy = async (store: RateLimitStore): Promise<unknown[]> => {
-    await all((key) => store.get(key))
     await net.advance(300)
     return [...new Set(await all(async (key) => (await store.get(key))?.totalHits))]
   }
@@ -90,6 +86,65 @@ it('hands its counts over when its process leaves, and hears of a reset, a refun
   expect([await seenBy(a), await seenBy(b)]).toEqual([[undefined], [undefined]])
 })
 
+it.each(['crashes', 'blocks'])('refuses no client that stays below its limit while an owner %s', async (fault) => {
+  const { net, members } = await start(3)
+  const store = new RateLimitStore(members[0].map, NEVER)
+  store.init({ windowMs: 1000 })
+  let highest = 0
+  for (let i = 0; i < 30; i++) {
+    const hit = async (): Promise<unknown> => (highest = Math.max((await store.increment(`${i}`)).totalHits, highest))
+    net.setTimeout(() => void net.setInterval(() => void hit(), 70), 33 * i)
+  }
+  await net.advance(1500)
+  if (fault === 'crashes') net.crash(members[2].node)
+  else net.block(members[2].node, 1400)
+  await net.advance(9000)
+  expect(highest).toBe(15)
+})
+
+it.each([0, 190])('keeps a block that begins with requests which are %i ms apart', async (apartMs) => {
+  const { net, members } = await start(3)
+  const options = { storeClient: members[0].map, points: 5, duration: 1, blockDuration: 600, ...NEVER }
+  const limiter = new RateLimiterHearsay(options)
+  const passes = (): Promise<boolean> => net.settle(limiter.consume('k').then(Boolean, () => false))
+  for (let i = 0; i < 6; i++) await passes().then(() => net.advance(apartMs))
+  await net.settle(limiter.penalty('k'))
+  await net.advance(3000)
+  expect(await passes()).toBe(false)
+})
+
+it('leaves an exact limiter on its map exact during a flood of keys, and resets counts that it has not sent', async () => {
+  const { net, members } = await start(3, { maxBytes: 4_000_000 })
+  const general = new RateLimitStore(members[0].map, NEVER)
+  await net.settle(express(members[1].map, { prefix: 'login' })('victim'))
+  for (let i = 0; i < 1100; i++) void general.increment(`${i}`)
+  expect(await net.settle(express(members[0].map, { prefix: 'login' })('victim'))).toBe(2)
+  await net.advance(1000)
+  await net.settle(general.increment('last').then(() => general.resetAll()))
+  await net.advance(1000)
+  expect((await net.settle(general.increment('last'))).totalHits).toBe(1)
+})
+
+it('stores its counts when the only process stops', async () => {
+  const { net, add } = await start(0)
+  const { node, map, warnings } = await add({}, { dataDir: '/data' })
+  const hit = express(map, NEVER)
+  await net.settle(map.ready())
+  for (let i = 0; i < 1000; i++) void hit(`${i}`)
+  await net.settle(node.leave())
+  const counts = (await net.restart(node)).shardedMap('m')
+  expect([await net.settle(counts.size()), warnings]).toEqual([1000, []])
+})
+
+it("asks the owner when a count is read or deleted, and adds the process's own requests", async () => {
+  const { net, members } = await start(2)
+  const open = ({ map }: Member) => new RateLimiterHearsay({ storeClient: map, points: 5, duration: 60, ...NEVER })
+  const [a, b] = [open(members[0]), open(members[1])]
+  await net.settle(a.consume('k', 2).then(() => net.sleep(300)))
+  expect((await net.settle(b.consume('k').then(() => b.get('k'))))?.consumedPoints).toBe(3)
+  expect(await net.settle(b.consume('new').then(() => b.delete('new')))).toBe(true)
+})
+
 it.for(sample([1, 2, 3, 4, 5, 6]))('holds its bound through floods, deploys and crashes (%i)', async (seed) => {
   const { net, members, add } = await start(3, { maxBytes: 4_000_000 }, seed, { latency: 0.5, trace: 'off' })
   const random = randomStream(seed, 'requests')
@@ -105,8 +160,9 @@ it.for(sample([1, 2, 3, 4, 5, 6]))('holds its bound through floods, deploys and 
       for (const [i, { key, requests }] of clients.slice(-8).entries()) {
         const server = servers[randomInt(random, servers.length)] as (typeof servers)[number]
         const request = { at: net.now, server: server.node.name, count: Infinity }
-        if (randomInt(random, 8) <= i)
-          requests.push(request) && void server.hit(key).then((count) => (request.count = count))
+        if (randomInt(random, 8) > i) continue
+        requests.push(request)
+        void server.hit(key).then((count) => (request.count = count))
       }
       for (let i = 0; i < 4; i++) void servers[0]?.hit(`junk-${junk++}`) // more keys than a process remembers
     }, 10),

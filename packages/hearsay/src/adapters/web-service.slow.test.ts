@@ -52,10 +52,11 @@ describe('the session store', () => {
     async (ms) => {
       const { net, members } = await start(3)
       const stores = members.map(({ map }) => new SessionStore(map))
-      await net.settle((stores[0] as SessionStore).set('id', lasting(HOUR_MS)))
+      await net.settle((stores[0] as SessionStore).set('id', lasting(HOUR_MS)).then(() => stores[0]?.get('id')))
       await net.fastForward(ms + 100)
+      const before = total(members, 'requests')
       await net.settle(Promise.all(Array.from({ length: 100 }, (_, i) => request(stores[i % 3] as SessionStore, 'id'))))
-      expect(total(members, 'requests') - 1).toBeLessThanOrEqual(ms === 0 ? 100 : 200)
+      expect(total(members, 'requests') - before).toBeLessThanOrEqual(ms === 0 ? 100 : 200)
     },
   )
 
@@ -177,6 +178,7 @@ describe('the session store', () => {
     const stores = members.map(({ map }) => new SessionStore(map))
     const store = stores[0] as SessionStore
     await all((key) => store.set(key, lasting(720 * HOUR_MS)).then(() => store.get(key)))
+    await net.advance(1000)
     const versions = (): Promise<unknown[]> => all(async (key) => (await members[1].map.getEntry(key))?.version)
     for (const [hours, isRenewed] of [
       [3, false],
@@ -300,7 +302,7 @@ describe('a slow server', () => {
     expect(await all((key) => store.get(key))).not.toContain(null)
   })
 
-  it('keeps a session that was renewed in time, although another request has found it ended meanwhile', async () => {
+  it('keeps a session that was renewed in time, although another server sees only its old end', async () => {
     const { net, members, all } = await start(3)
     const [a, b] = members.slice(1).map(({ map }) => new SessionStore(map)) as [SessionStore, SessionStore]
     await all((key) => a.set(key, lasting(60_000)))
@@ -308,7 +310,7 @@ describe('a slow server', () => {
     net.cutPower(members[0].node)
     await all((key) => request(a, key))
     await net.advance(2000)
-    await all((key) => b.get(key))
+    expect(await all((key) => b.get(key))).not.toContain(null)
     await net.advance(15_000)
     expect(await all((key) => b.get(key))).not.toContain(null)
   })

@@ -67,6 +67,10 @@ const DAY_MS = 86_400_000
 const SLACK = 0.01
 /** A renewal that is not needed yet waits this long for others. */
 const BATCH_MS = 1000
+/** Once a key is served again, the renewals that have waited for it arrive within this time. */
+const RETRY_MS = 1000
+/** Records that a session's cookie has come back. */
+const RETURNED = { type: OPERATIONS.renew, condition: CONDITIONS.present, ttlMs: Infinity, argument: 0, isUsed: true }
 /**
  * The key of a session that has ended stays for this long, and only requests that were already running can renew it. So a
  * session that was loaded is saved only if its key exists, however long ago a logout has removed that.
@@ -99,6 +103,8 @@ export class SessionStore extends Store {
   readonly #stored = new WeakMap<object, Stored>()
   /** The ids that express-session has generated for cookies without a session, each with the cookie's id. */
   readonly #cookieIds = new BoundedMap<string, string>(MAX_COOKIE_IDS)
+  /** The ring's clock when express-session created each new session. */
+  readonly #createdAt = new WeakMap<object, number>()
   /** The ids that clients have lately sent back, and those that have replaced them in `regenerate()`. */
   readonly #returned = new BoundedMap<string, true>(MAX_COOKIE_IDS)
   /** When each session will end whose renewal is on its way. */
@@ -114,7 +120,7 @@ export class SessionStore extends Store {
   constructor(map: ShardedMapSource, options: SessionStoreOptions = {}) {
     super()
     const { ttlMs = DAY_MS, disableTouch = false, timeoutMs } = checkOptions(options, RULES)
-    this.#source = new StoreMap(map, 'session store', timeoutMs, ({ holder }) => void (holder.hasSessions = true))
+    this.#source = new StoreMap(map, 'session store', timeoutMs, ({ holder }) => void (holder.purpose = 'sessions'))
     this.#ttlMs = this.#longestTtlMs = ttlMs
     this.#disableTouch = disableTouch
     this.#limits = { timeoutMs, failsFast: true }
@@ -144,7 +150,7 @@ export class SessionStore extends Store {
   get<Data = SessionData>(id: string, callback: SessionCallback<Data | null>): void
   get(id: string, callback?: SessionCallback<SessionData | null>): Promise<SessionData | null> | undefined {
     const onLoaded: typeof callback = (error, session) => {
-      if (session && !this.#returned.has(id)) this.#returned.set(copyString(String(id)), true)
+      if (session && !this.#returned.has(keyOf(id))) this.#returned.set(copyString(keyOf(id)), true)
       if (session === null && this.#map.mayLackKeys) this.#missed.run(id, () => callback?.(error, session))
       else callback?.(error, session)
     }
@@ -234,12 +240,13 @@ export class SessionStore extends Store {
    * a new id, and a logout destroys only that one. It does so in the method `generate`, which it assigns to the store.
    */
   #observeGenerate(): void {
-    let generate: (request: { sessionID?: string }) => void
+    let generate: (request: { sessionID?: string; session?: object }) => void
     const observed: typeof generate = (request) => {
       const cookieId = request.sessionID
       const isUnknown = !('session' in request)
       generate.call(this, request)
-      if (cookieId && this.#returned.has(cookieId)) this.#returned.set(request.sessionID as string, true)
+      if (request.session && this.#source.current) this.#createdAt.set(request.session, this.#map.holder.shards.time)
+      if (cookieId && this.#returned.has(keyOf(cookieId))) this.#returned.set(keyOf(request.sessionID as string), true)
       if (cookieId && isUnknown) this.#cookieIds.set(request.sessionID as string, copyString(cookieId))
     }
     Object.defineProperty(this, 'generate', {
@@ -270,10 +277,9 @@ export class SessionStore extends Store {
     const { cookie } = session
     const { expires, originalMaxAge: maxAge } = cookie ?? {}
     const leftMs = entry.ttlMs > GRACE_MS ? entry.ttlMs - GRACE_MS : renewedUntil - now
-    if (leftMs <= 0) {
-      if (isForClient) this.#expire(key, entry.version).catch(() => {}) // the key also expires by itself
-      return null
-    }
+    if (leftMs <= 0) return !isForClient || (await this.#end(key, entry.version)) ? null : this.#load(key, true)
+    // The holders only tell each other about a read. This write makes the first one last through any fault.
+    if (entry.isFirstUse) this.#sendRenewal(key, RETURNED)
     if (key.startsWith(HASHED)) delete session[LONG_ID]
     let cookieExpiry = expiryOf(session)
     // A renewal changes only the TTL, and Fastify refuses a session whose `expires` has passed.
@@ -294,13 +300,19 @@ export class SessionStore extends Store {
   }
 
   /**
-   * Keeps running requests from renewing a session that its client has been shown as ended. If a holder is slow, a renewal
-   * from before the end may still be on its way, and must win.
+   * Removes a session that has ended, so that no running request renews it after its client has been shown that. Resolves with
+   * false if it has changed meanwhile. If a holder is slow, a renewal from before the end may still be on its way, and must win.
    */
-  async #expire(key: string, version: number): Promise<void> {
+  async #end(key: string, version: number): Promise<boolean> {
     const unchanged = { condition: version, ttlMs: Infinity }
-    await this.#map.change(key, { ...unchanged, type: OPERATIONS.renew, argument: 0 }, { timeoutMs: SLOW_MS })
-    await this.#map.change(key, { ...unchanged, type: OPERATIONS.delete }, this.#limits)
+    const startedAt = this.#map.now()
+    try {
+      await this.#map.change(key, { ...unchanged, type: OPERATIONS.renew, argument: 0 }, this.#limits)
+      if (this.#map.now() - startedAt > SLOW_MS) await this.#map.sleep(RETRY_MS)
+      return await this.#map.change(key, { ...unchanged, type: OPERATIONS.delete }, this.#limits)
+    } catch {
+      return true // the key also expires by itself
+    }
   }
 
   /** @param expected - The generation that the stored session must have. */
@@ -339,9 +351,11 @@ export class SessionStore extends Store {
     const ifNew = 'req' in session && session.req?.res?.headersSent !== true ? 'always' : 'notDestroyed'
     const condition = CONDITIONS[endsAt > -Infinity || isFromCookie(session, id) ? 'present' : ifNew]
     const isUsed = [id, ...cookiesOf(session).map((value) => value.split('.', 1)[0])].some((one) =>
-      this.#returned.has(one as string),
+      this.#returned.has(keyOf(one as string)),
     )
-    const operation = { type: OPERATIONS.save, condition, ttlMs, argument: this.#map.encode(text), prefix, isUsed }
+    const argument = this.#map.encode(text)
+    const createdAt = this.#createdAt.get(session)
+    const operation = { type: OPERATIONS.save, condition, ttlMs, argument, prefix, isUsed, createdAt }
     this.#stored.set(session, saving)
     const isSaved = await this.#map.change(key, operation, this.#limits)
     const isFrameworks = 'req' in session || session.isModified !== undefined
@@ -358,8 +372,10 @@ export class SessionStore extends Store {
     const { endsAt = -Infinity } = this.#storedFor(key, loaded) ?? {}
     if (endsAt === -Infinity) return this.#load(key).then((found) => found && this.#touch(key, session, found))
     const ttlMs = this.#ttlOf(session, lifeMs)
-    if (endsAt - this.#map.now() < ttlMs - GRACE_MS + DRIFT_MS) return void this.#renew(key, loaded, lifeMs, ttlMs)
-    return this.#map.change(key, { type: OPERATIONS.expire, condition: CONDITIONS.always, ttlMs }, this.#limits)
+    if (endsAt - this.#map.now() >= ttlMs - GRACE_MS + DRIFT_MS)
+      return this.#map.change(key, { type: OPERATIONS.expire, condition: CONDITIONS.always, ttlMs }, this.#limits)
+    this.#renew(key, loaded, lifeMs, ttlMs)
+    return undefined
   }
 
   /**
@@ -373,13 +389,13 @@ export class SessionStore extends Store {
     if (Math.max(endsAt, this.#renewing.get(key) ?? -Infinity) + GRACE_MS - now >= minTtlMs) return
     const renewal = { type: OPERATIONS.renew, condition: CONDITIONS.always, ttlMs, argument: minTtlMs }
     if (version === undefined || endsAt - now < lifeMs + BATCH_MS) return this.#sendRenewal(key, renewal)
-    if (this.#batch.size === 0) this.#map.schedule(BATCH_MS, () => this.#sendBatch())
+    if (this.#batch.size === 0) void this.#map.sleep(BATCH_MS).then(() => this.#sendBatch())
     // The version keeps it from undoing a save that has shortened the session meanwhile.
     this.#batch.set(key, { ...renewal, condition: version, ttlMs: ttlMs - BATCH_MS })
   }
 
   #sendBatch(): void {
-    for (const [key, renewal] of this.#batch) this.#sendRenewal(key, renewal)
+    if (!this.#map.isClosed) for (const [key, renewal] of this.#batch) this.#sendRenewal(key, renewal)
     this.#batch.clear()
   }
 

@@ -1,4 +1,4 @@
-import { ByteReader, copyString, errorMessage } from 'hearsay-common'
+import { ByteReader, copyString, errorMessage, type HearsayError } from 'hearsay-common'
 import { type CallOptions, MAX_TIMEOUT_MS, type MapClient } from './client.ts'
 import { applyCount, type Count, RecentCounts, readTotal, type Sum, sumOf, type Total } from './count.ts'
 import type { Holder } from './holder.ts'
@@ -32,6 +32,8 @@ interface Difference {
   recovery: Promise<boolean> | undefined
   /** Whether they have caused a penalty, from a count that was current. */
   hasBlocked: boolean
+  /** Whether the rest is sent at once: after a penalty, and after a slow owner, so that the next request finds an exact total. */
+  isUrgent: boolean
 }
 
 /**
@@ -59,14 +61,16 @@ export class Counters {
     const key = copyString(given)
     const difference = this.#differences.get(key)
     if (!isLazy(operation)) {
-      if (difference !== undefined) difference.unsent = undefined
+      if (difference?.awaited === 0) this.#sendUnsent(key, difference)
+      else if (difference !== undefined) difference.unsent = undefined
       this.#apply(key, operation)
       const { sum } = await this.#send(key, operation, { timeoutMs: writeMs, failsFast: true })
       this.#learn(key, operation.condition === COUNTS.reset ? undefined : sum)
       return sum
     }
     const hasRoom = difference !== undefined || this.#differences.size < this.#table.capacity
-    if (silenceMs > 0 && hasRoom && difference?.recovery === undefined) return this.#ask(key, operation, silenceMs)
+    const mayAsk = hasRoom || this.#client.silentMs(shardOf(key)) < silenceMs
+    if (silenceMs > 0 && mayAsk && difference?.recovery === undefined) return this.#ask(key, operation, silenceMs)
     const refusal = this.#client.checkReachable()
     if (refusal !== undefined) throw refusal
     if (hasRoom) return this.#answer(key, operation, this.#open(key), false)
@@ -75,6 +79,10 @@ export class Counters {
       'too many counts wait for their owners, so new ones stay in this process',
     )
     return this.#apply(key, operation)
+  }
+
+  get hasDifferences(): boolean {
+    return this.#differences.size > 0
   }
 
   /** Sends all differences that are not waiting for an earlier one. */
@@ -97,8 +105,7 @@ export class Counters {
       const onTotal = ({ isCounted, sum }: Total): void => {
         if (difference !== undefined) return this.#release(key, difference)
         if (!isCounted) return send(operation) // it has not been answered yet, so it belongs to the next window
-        this.#learn(key, sum)
-        resolve(sum)
+        resolve(this.#learn(key, sum))
       }
       const onError = (error: Error): void => (difference ? this.#release(key, difference) : reject(error))
       const send = (next: Operation): void => void this.#send(key, next, options).then(onTotal, onError)
@@ -129,7 +136,9 @@ export class Counters {
     const isCurrent = difference.recovery !== undefined && (await difference.recovery)
     const before = this.#table.get(key, this.#now())
     const sum = this.#apply(key, operation)
-    difference.hasBlocked ||= isCurrent && sum?.isBlocked === true && before?.isBlocked !== true
+    const hasBlocked = sum?.isBlocked === true && before?.isBlocked !== true
+    difference.hasBlocked ||= isCurrent && hasBlocked
+    difference.isUrgent ||= hasBlocked || difference.recovery !== undefined
     if (before === undefined) difference.unsent = undefined // those belong to a window that has ended
     if (difference.unsent === undefined && difference.recovery === undefined)
       difference.since = this.#holder.shards.time
@@ -142,15 +151,15 @@ export class Counters {
     let difference = this.#differences.get(key)
     if (difference !== undefined) return difference
     const since = this.#holder.shards.time
-    difference = { unsent: undefined, since, awaited: 0, recovery: undefined, hasBlocked: false }
+    difference = { unsent: undefined, since, awaited: 0, recovery: undefined, hasBlocked: false, isUrgent: false }
+    if (this.#differences.size === Math.floor(this.#table.capacity / 2)) this.sync() // early, before the room runs out
     this.#differences.set(key, difference)
     return difference
   }
 
-  /** An owner that has been slow gets the rest at once, so that the next request finds the total exact again. */
   #release(key: string, difference: Difference): void {
     if (--difference.awaited > 0) return
-    if (difference.recovery !== undefined || difference.unsent === undefined) return this.#sendUnsent(key, difference)
+    if (difference.isUrgent || difference.unsent === undefined) return this.#sendUnsent(key, difference)
     if (!this.#isSyncDue) this.#holder.context.host.schedule(SYNC_MS, () => this.sync())
     this.#isSyncDue = true
   }
@@ -163,20 +172,29 @@ export class Counters {
     const block = { type: OPERATIONS.count, condition: COUNTS.block, ttlMs, argument: value }
     const operation = hasBlocked && isBlocked ? block : unsent
     if (operation === undefined || this.#holder.isClosed) return void this.#differences.delete(key)
-    Object.assign(difference, { unsent: undefined, awaited: 1, recovery: undefined, hasBlocked: false })
+    Object.assign(difference, {
+      unsent: undefined,
+      awaited: 1,
+      recovery: undefined,
+      hasBlocked: false,
+      isUrgent: false,
+    })
     void this.#send(key, this.#until(operation, since, ttlMs), { timeoutMs: MAX_TIMEOUT_MS })
       .then(({ sum }) => this.#learn(key, sum))
-      .catch((error: unknown) => this.#holder.isClosed || this.#warn(error))
+      .catch((error: unknown) => this.#warn(error))
       .then(() => this.#release(key, difference))
   }
 
-  /** Takes over the owner's total, and adds the requests that it cannot have yet. */
-  #learn(key: string, sum: Sum | undefined): void {
+  /** Takes over the owner's total, adds the requests that it cannot have yet, and returns the result. */
+  #learn(key: string, sum: Sum | undefined): Sum | undefined {
     const { unsent, recovery } = this.#differences.get(key) ?? {}
-    if (recovery !== undefined) return
+    if (recovery !== undefined) return sum
     const now = this.#now()
     const total = sum && { value: sum.value, expiresAt: now + sum.ttlMs, isBlocked: sum.isBlocked }
-    this.#set(key, unsent ? applyCount(total, unsent, now) : total)
+    const leftMs = (this.#table.get(key, now)?.expiresAt ?? now) - now
+    const count = unsent && leftMs > 0 ? applyCount(total, unsent, now, leftMs) : total
+    this.#set(key, count)
+    return count && sumOf(count, now)
   }
 
   #apply(key: string, operation: Operation): Sum | undefined {
@@ -205,7 +223,9 @@ export class Counters {
     return total
   }
 
+  /** When all members stop at once, the last counts are lost as in a crash. */
   #warn(error: unknown): void {
+    if (this.#holder.isClosed || (error as HearsayError).code === 'ERR_EMPTY_RING') return
     this.#holder.context.warn('ERR_TIMEOUT', `some counts have not reached their owner: ${errorMessage(error)}`)
   }
 
@@ -221,5 +241,10 @@ function combine(earlier: Operation | undefined, later: Operation): Operation {
   const argument = (earlier.argument as number) + (later.argument as number)
   const added = later.condition === COUNTS.add ? later : earlier
   const isRefund = argument < 0 && (earlier.condition === COUNTS.refund || later.condition === COUNTS.refund)
-  return { ...added, argument, condition: isRefund ? COUNTS.refund : COUNTS.add }
+  return {
+    ...added,
+    argument,
+    penalty: added.penalty ?? earlier.penalty,
+    condition: isRefund ? COUNTS.refund : COUNTS.add,
+  }
 }

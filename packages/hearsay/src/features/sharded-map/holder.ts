@@ -1,5 +1,5 @@
 import { errorMessage, HearsayError } from 'hearsay-common'
-import { fileError, type ReadyCheck } from 'hearsay-common/io'
+import { fileError, type ReadyCheck, type WaitOptions } from 'hearsay-common/io'
 import type { ViewRegister } from '../../core/ports.ts'
 import type { UnconfirmedState } from '../../node/leave.ts'
 import { graceOf } from '../../node/startup/protocol/startup.ts'
@@ -8,7 +8,6 @@ import type { Finding } from '../../transport/ports.ts'
 import { type BaseContext, BaseRing, listNames, type RingStats } from '../ring/index.ts'
 import type { ShardedMapEvents } from './api.ts'
 import type { MapDirectory } from './map-directory.ts'
-import { FULL_ADVICE } from './memory.ts'
 import type { ReplicationEvent } from './protocol/protocol.ts'
 import type { ReplicatedShards } from './protocol/replicated-shards.ts'
 import { type Replication, TOMBSTONE_MS } from './protocol/replication.ts'
@@ -22,6 +21,8 @@ const BYTES_PER_TOMBSTONE = 1024
 const MAX_REPORTED_KEYS = 10_000
 /** For how long a refused write or an evicted session remains a finding. */
 const FULL_MS = 600_000
+/** What to do about a full map. */
+export const FULL_ADVICE = 'delete keys, shorten their TTLs, add members, or raise maxBytes'
 /** What to do about keys whose holders have all failed. */
 const AWAITED_ADVICE =
   'start them or repair the network, or give their keys up with node.remove(name, { prune: true }) or "hearsay remove --prune"'
@@ -46,8 +47,10 @@ export interface HolderOptions {
 export class Holder extends BaseRing<ShardedMapEvents> {
   readonly shards: ReplicatedShards
   readonly options: HolderOptions
-  /** Whether a session store uses the map on this node. */
-  hasSessions = false
+  /** What the map is used for, as far as this node has seen. It may have no store of its own. */
+  purpose: 'sessions' | 'cache' | undefined
+  /** Returns the work that must end before the only member gives its keys up, if there is any. */
+  beforeHandOver: ((limits: WaitOptions) => Promise<void> | undefined) | undefined
   readonly #replication: Replication
   readonly #openedAt: number
   /** The members for which tombstones are kept, by name. One timer runs while there are any. */
@@ -76,7 +79,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
       backups,
       maxBytes,
       fatalBytes,
-      favorsUsed: () => this.hasSessions,
+      favorsUsed: () => this.purpose !== 'cache',
       register,
       graceMs: graceOf(plugin.settings.swim),
       wallClock: () => host.wallClock(),
@@ -134,6 +137,12 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     const { settings, host, warn } = this.context
     this.#full = { code: 'ERR_STORE_FULL', message: `${settings.subject} ${problem}`, advice, at: host.elapsed() }
     warn('ERR_STORE_FULL', `it ${problem}: ${advice}`)
+  }
+
+  override async handOver(limits: WaitOptions, phase?: 'draining' | 'closing'): Promise<string[]> {
+    const work = this.phase === 'open' && this.#replication.isAlone ? this.beforeHandOver?.(limits) : undefined
+    if (work !== undefined) await work
+    return super.handOver(limits, phase)
   }
 
   override updateWeight(): void {
@@ -262,7 +271,8 @@ export class Holder extends BaseRing<ShardedMapEvents> {
   /** A cache is meant to evict what has been read, but a session store then logs a user out. */
   #onEvicted(): void {
     const advice = 'raise maxBytes or the heap, add members, shorten maxAge, or limit how often a client can log in'
-    if (this.hasSessions) this.onFull('is full, and logs out the users who have been idle for longest', advice)
+    if (this.purpose === 'sessions')
+      this.onFull('is full, and logs out the users who have been idle for longest', advice)
   }
 
   #listAwaited(): string {

@@ -81,8 +81,8 @@ export class MapService {
 
   /** Returns whether a read is a session's first. The owner should serve that, or it could evict the session just afterward. */
   needsOwner(id: number, key: string, { type }: Operation): boolean {
-    const { hasSessions, context } = this.#holder
-    if (type !== OPERATIONS.use || !hasSessions) return false
+    const { purpose, context } = this.#holder
+    if (type !== OPERATIONS.use || purpose !== 'sessions') return false
     return this.#shards.local.get(id)?.get(key)?.use === USES.unused && !context.ownership.isOwner(id)
   }
 
@@ -91,16 +91,15 @@ export class MapService {
     const { host, ownership, counters, run } = this.#holder.context
     const allowsPending = operation.type !== OPERATIONS.get
     host.reportLag()
-    const entry = run(() => {
-      if (operation.type === OPERATIONS.use) this.#shards.onRead(id, key)
-      return this.#shards.read(id, key, allowsPending)
-    })
+    const entry = run(() => this.#shards.read(id, key, allowsPending))
     if (entry === false) return undefined
     const now = host.elapsed()
     const hasExpired = entry !== undefined && entry.expiresAt <= now
     if (hasExpired && !allowsPending) return undefined
     if (ownership.isOwner(id)) counters.served++
-    return this.#describe(hasExpired ? undefined : entry, now, operation)
+    const response = this.#describe(hasExpired ? undefined : entry, now, operation)
+    if (operation.type === OPERATIONS.use) run(() => this.#shards.onRead(id, key))
+    return response
   }
 
   /** A count is stored as a number, unless it is blocked. @throws {HearsayError} */
@@ -235,6 +234,7 @@ export class MapService {
   #evictFor(key: string, shard: LocalShard, operations: readonly Operation[]): void {
     let largest = -1
     for (const { type, argument } of operations) {
+      if (isEvictable(type)) this.#holder.purpose ??= type === OPERATIONS.save ? 'sessions' : 'cache'
       if (isEvictable(type)) largest = Math.max(largest, (argument as Uint8Array).length)
       else if (type === OPERATIONS.destroy) this.#shards.eviction.limitTombstones(this.#holder.maxTombstones)
     }
@@ -309,6 +309,7 @@ export class MapService {
   #describe(entry: Entry | undefined, now: number, { type }: Pick<Operation, 'type'>): Uint8Array {
     if (entry === undefined || entry.isTombstone) return NOTHING
     const writer = writerFor()
+    if (type === OPERATIONS.use) writer.byte(Number(entry.use === USES.unused))
     writer.integer(entry.version)
     writeTtl(writer, entry.expiresAt - now)
     if (type !== OPERATIONS.inspect) entry.writeValue(writer)
@@ -333,13 +334,15 @@ export class MapService {
       const sum = { value: value + (argument as number), expiresAt, isBlocked: false }
       return { response: encodeSum(sum, now), entry: this.#entryOf(sum, dot) }
     }
+    if (type === OPERATIONS.renew && operation.isUsed === true && current !== undefined)
+      return { response: YES, entry: new Entry(dot, current.value, current.expiresAt, USES.used, now) }
     if (type === OPERATIONS.expire || type === OPERATIONS.renew) {
       const isNeeded =
         current !== undefined && (type === OPERATIONS.expire || current.expiresAt - now < (argument as number))
       if (!isNeeded) return { response: existed }
       return { response: YES, entry: new Entry(dot, current.value, now + ttlMs, current.use, now) }
     }
-    if (type === OPERATIONS.destroy || (type === OPERATIONS.revoke && this.#holder.hasSessions)) {
+    if (type === OPERATIONS.destroy || (type === OPERATIONS.revoke && this.#holder.purpose === 'sessions')) {
       // Only the other side of a partition can have a session that is absent here, and its TTL is unknown.
       const isUnknown = current === undefined && type === OPERATIONS.destroy && this.#shards.mayBeSplit
       const expiresAt = Math.max(current?.expiresAt ?? 0, now + MIN_TOMBSTONE_MS, isUnknown ? now + ttlMs : 0)
@@ -349,12 +352,17 @@ export class MapService {
     return entry === undefined && current === undefined ? { response: NO } : { response: existed, entry }
   }
 
-  #holds({ condition, prefix }: Operation, current: Entry | undefined, stored: Entry | undefined): boolean {
+  #holds(
+    { condition, prefix, createdAt = Infinity }: Operation,
+    current: Entry | undefined,
+    stored: Entry | undefined,
+  ): boolean {
     if (prefix && (current === undefined || !String(this.decode(current.value as Uint8Array)).startsWith(prefix)))
       return false
     if (condition === CONDITIONS.always) return true
     if (condition === CONDITIONS.absent) return current === undefined
-    if (condition === CONDITIONS.notDestroyed) return stored?.isFinal !== true
+    if (condition === CONDITIONS.notDestroyed)
+      return stored === undefined ? createdAt > this.#shards.local.forgottenUntil : !stored.isFinal
     return current !== undefined && (condition === CONDITIONS.present || condition === current.version)
   }
 

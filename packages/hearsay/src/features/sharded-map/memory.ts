@@ -1,5 +1,5 @@
 import { HearsayError } from 'hearsay-common'
-import type { Holder } from './holder.ts'
+import { FULL_ADVICE, type Holder } from './holder.ts'
 import type { LocalShard } from './protocol/replicated-shards.ts'
 import { type Entry, MAX_COPIED_BYTES, MAX_SHARD_BYTES, sizeOf, USES, withIndex } from './protocol/shard-copy.ts'
 
@@ -9,9 +9,6 @@ const MAX_BACKLOG = 512 * 1024 * 1024
 const MIN_PENDING_BYTES = 16 * 1024 * 1024
 /** A crowded shard is cut back to this share of its limit, so that its entries are rarely sorted. */
 const CROWDED_SHARE = 7 / 8
-
-/** What to do about a full map. */
-export const FULL_ADVICE = 'delete keys, shorten their TTLs, add members, or raise maxBytes'
 
 /**
  * Returns the error for a write that has no room: `ERR_TOO_LARGE`, `ERR_STORE_FULL` or `ERR_BUSY`. An entry that can be evicted

@@ -78,6 +78,7 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     this.service = service
     this.#client = new MapClient(holder, service, connections, graceOf(context.settings.swim))
     this.#counters = new Counters(holder, this.#client, service)
+    holder.beforeHandOver = (limits) => (this.#counters.hasDifferences ? this.flush(limits) : undefined)
     holder.on('loss', (loss) => this.dispatch('loss', loss))
   }
 
@@ -131,10 +132,16 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
    * @internal Like `getEntry()`, but it may show a write that is not on all holders yet, and so never waits for one.
    * @param isUse - Whether the read is for a client, and so protects the key from eviction.
    */
-  async peek(key: string, options: CallOptions, isUse: boolean): Promise<ShardedMapEntry<T> | undefined> {
+  async peek(
+    key: string,
+    options: CallOptions,
+    isUse: boolean,
+  ): Promise<(ShardedMapEntry<T> & { readonly isFirstUse: boolean }) | undefined> {
     this.assertOpen()
-    const response = this.#client.run(key, isUse ? USE : PEEK, options)
-    return this.#readEntry(response instanceof Uint8Array ? response : await response)
+    const running = this.#client.run(key, isUse ? USE : PEEK, options)
+    const response = running instanceof Uint8Array ? running : await running
+    const entry = this.#readEntry(response.subarray(Number(isUse)))
+    return entry && Object.assign(entry, { isFirstUse: isUse && response[0] === 1 })
   }
 
   /** @internal Runs a write on a valid key, and resolves with whether its condition has held. */
@@ -164,9 +171,9 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     })
   }
 
-  /** @internal Runs an action later, unless the map has closed. */
-  schedule(delayMs: number, action: () => void): void {
-    this.holder.context.host.schedule(delayMs, () => this.isClosed || action())
+  /** @internal Resolves after a time. */
+  sleep(ms: number): Promise<void> {
+    return this.waitAtMost(ms, new Promise(() => {}))
   }
 
   /** @internal Emits a warning on the node. */

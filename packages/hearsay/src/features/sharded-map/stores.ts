@@ -31,7 +31,8 @@ export interface LimiterOptions {
    * While a deploy moves the key, it waits for up to a second. Default: 150.
    *
    * With 0, no request waits. Each process then sends its counts every 250 ms, so a client can exceed its limit by what it sends
-   * to the other processes before they hear of its total. Use that for a general limit, and not for logins.
+   * to the other processes before they hear of its total. Use that for a general limit, and not for logins. Reading a count
+   * still waits for its owner.
    *
    * Setting and deleting a count always wait for the key's holders. They fail after this time or a second, whichever is longer.
    * With 0 or by default, they fail after 30 seconds.
@@ -171,9 +172,12 @@ export class Limiter {
   resetAll(): Promise<void> {
     const operation = { type: OPERATIONS.count, condition: COUNTS.reset, ttlMs: Infinity }
     const isOwn = (key: string): boolean => key.slice(0, key.lastIndexOf(SEPARATOR) + 1) === this.#start
-    return this.#map.use((map) =>
-      forEachKey(map, this.#limits.writeMs, (key) => isOwn(key) && map.count(key, operation, this.#limits)),
-    )
+    const { writeMs = DEFAULT_TIMEOUT_MS } = this.#limits
+    return this.#map.use(async (map) => {
+      map.assertReachable()
+      await map.flush({ timeoutMs: writeMs }) // so that the owners know this process's keys
+      await forEachKey(map, writeMs, (key) => isOwn(key) && map.count(key, operation, this.#limits))
+    })
   }
 
   /** A key generator may return a user's number, or any string that a client has sent. */
@@ -187,7 +191,9 @@ export class Limiter {
       )
     const operation = { type: OPERATIONS.count, condition, ttlMs, argument, penalty }
     const name = this.#start + (text.includes(SEPARATOR) ? hashOf(text) : fitKey(text))
-    return this.#map.use((map) => map.count(name, operation, this.#limits))
+    const isRead = condition === COUNTS.read && this.#limits.silenceMs === 0 // this process's count may be of any age
+    const limits = isRead ? { ...this.#limits, silenceMs: SLOW_MS } : this.#limits
+    return this.#map.use((map) => map.count(name, operation, limits))
   }
 }
 

@@ -79,8 +79,10 @@ export interface Operation {
   readonly argument?: Uint8Array | number | undefined
   /** For `save` and `destroy`: the text with which the current value must start. */
   readonly prefix?: string | undefined
-  /** For `save`: whether the client is known to return its cookies, so that even a new session counts as used. */
+  /** For `save` and `renew`: whether the client is known to return its cookies. `renew` then records only that. */
   readonly isUsed?: boolean | undefined
+  /** For `save` with `notDestroyed`: the ring's clock when the session was created, if its client may have logged out since. */
+  readonly createdAt?: number | undefined
   /** For `count`. */
   readonly penalty?: Penalty | undefined
   /** For `count`: the times on the ring's clock after which it is late, and after which it has no effect. */
@@ -157,7 +159,8 @@ function writeOperation(into: ByteWriter, operation: Operation): void {
   if (type >= OPERATIONS.renew) into.double((argument as number | undefined) ?? 0)
   else if (argument !== undefined) into.bytes(argument as Uint8Array)
   if (type === OPERATIONS.save || type === OPERATIONS.destroy) into.text(prefix)
-  if (type === OPERATIONS.save) into.integer(Number(operation.isUsed === true))
+  if (type === OPERATIONS.save || type === OPERATIONS.renew) into.integer(Number(operation.isUsed === true))
+  if (type === OPERATIONS.save) into.integer(operation.createdAt ?? 0)
   if (type !== OPERATIONS.count) return
   into.double(lateAt)
   into.double(deadline)
@@ -175,12 +178,13 @@ function readOperation(from: ByteReader): Operation {
   const value = hasValue ? from.raw('a value', from.integer('a length', 0, MAX_COPIED_BYTES)) : undefined
   const argument = type >= OPERATIONS.renew ? from.double('an amount') : value
   const prefix = type === OPERATIONS.save || type === OPERATIONS.destroy ? from.text('a prefix') : undefined
-  const isUsed = type === OPERATIONS.save && from.integer('a flag', 0, 1) === 1
+  const isUsed = (type === OPERATIONS.save || type === OPERATIONS.renew) && from.integer('a flag', 0, 1) === 1
+  const createdAt = (type === OPERATIONS.save && from.integer('a time')) || undefined
   const lateAt = type === OPERATIONS.count ? from.double('a time') : undefined
   const deadline = type === OPERATIONS.count ? from.double('a deadline') : undefined
   const factor = type === OPERATIONS.count ? from.integer('a factor', 0, 3) - 1 : -1
   const penalty = factor < 0 ? undefined : { limit: from.double('a limit'), blockMs: readTtl(from), factor }
-  return { type, condition, ttlMs, argument, prefix, isUsed, penalty, lateAt, deadline }
+  return { type, condition, ttlMs, argument, prefix, isUsed, createdAt, penalty, lateAt, deadline }
 }
 
 /** Writes the response to one operation, or its error. */

@@ -88,7 +88,7 @@ export class Eviction {
     const target = Math.max(maxBytes, bytes - 2 * table.growth)
     table.growth = 0
     while (bytes > target) {
-      const isUnused = unusedBytes > UNUSED_SHARE * maxBytes
+      const isUnused = unusedBytes > Math.max(UNUSED_SHARE * maxBytes, table.lastGrowth)
       if (!isUnused && this.#owner.favorsUsed() && bytes - unusedBytes <= maxBytes) return
       const freed = this.#evictOldest(isUnused ? 'unused' : 'used')
       if (freed === undefined) return

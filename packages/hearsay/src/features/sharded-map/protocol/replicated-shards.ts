@@ -20,7 +20,7 @@ export interface LocalShard extends Pick<Shard, 'id' | 'bytes' | 'get' | 'hasPen
 export interface ReplicatedShards {
   /** The copies on this node, of which it is the owner or a backup. */
   readonly local: Iterable<LocalShard, undefined> &
-    Readonly<Pick<ShardTable, 'bytes' | 'keys' | 'tombstones' | 'resultOf'>> & {
+    Readonly<Pick<ShardTable, 'bytes' | 'keys' | 'tombstones' | 'forgottenUntil' | 'resultOf'>> & {
       get(id: number): LocalShard | undefined
     }
   /** The number of this node's writes that are not on all holders yet, and the memory that they will add. */

@@ -147,9 +147,13 @@ export class ShardTable {
   unusedBytes = 0
   /** The memory that writes of evictable entries have added since this was last reset. */
   growth = 0
+  /** The memory that the last of those writes has added. */
+  lastGrowth = 0
   /** The number of entries that have a value. */
   keys = 0
   tombstones = 0
+  /** The highest version of a final tombstone that has been removed. Logouts before that may have been forgotten. */
+  forgottenUntil = 0
   /** The number of the last view in which this member has offered its copies. */
   view = 0
   /** Whether an entry or a result that expires has been seen since the last sweep began. */
@@ -192,10 +196,15 @@ export class ShardTable {
     const { copy } = shard
     const { bytes } = this
     const isCurrent = change.result === undefined || this.#register(shard, change.result)
+    for (const [key, entry] of change.entries) {
+      const old = entry?.isTombstone === false ? undefined : copy.get(key)
+      if (old?.isFinal === true) this.forgottenUntil = Math.max(this.forgottenUntil, old.version)
+    }
     this.#count(shard, -1)
     copy.apply(isCurrent ? change : { ...change, result: undefined })
     this.#count(shard, 1)
-    if ((change.entries[0]?.[1]?.use ?? USES.kept) !== USES.kept) this.growth += Math.max(0, this.bytes - bytes)
+    if ((change.entries[0]?.[1]?.use ?? USES.kept) !== USES.kept)
+      this.growth += this.lastGrowth = Math.max(0, this.bytes - bytes)
     if (change.result !== undefined || copy.nextExpiry < Number.POSITIVE_INFINITY) this.#onExpiring()
   }
 
