@@ -194,12 +194,19 @@ class Judge {
     )
   }
 
-  /** After a partition, a key has the value of its latest change. An unchanged key keeps its value. */
+  /** After a partition, a key has the value of its latest unexpired change. An unchanged key keeps its value. */
   #merge(split: Span, operations: readonly Operation[]): Step {
     const changes = operations.filter((operation) => mayChange(operation) || operation.input.type === 'delete')
     const isLossy = this.#outages.some((outage) => overlap(outage, split))
     const certain = changes.filter((one) => one.code === undefined && one.end !== undefined && mayChange(one))
-    const latest = changes.filter((one) => !certain.some(({ start }) => start > this.#latestEffect(one) + CLOCK_MS))
+    const hasExpired = ({ input, start }: Operation): boolean =>
+      input.type === 'set' && start + (input.ttlMs ?? Infinity) <= split.to
+    // A client's expired write leaves no trace of its earlier ones either, so the other side's older change is the latest.
+    const hasVanished = (one: Operation): boolean =>
+      hasExpired(certain.findLast(({ client }) => client === one.client) as Operation)
+    const replaces = (later: Operation, one: Operation): boolean =>
+      later.start > this.#latestEffect(one) + CLOCK_MS && (later.client === one.client || !hasVanished(later))
+    const latest = changes.filter((one) => !certain.some((later) => replaces(later, one)))
     const hasTtl = operations.some(({ input }) => 'ttlMs' in input)
     const results = latest.map(({ input, output }): State => {
       if (input.type === 'delete') return null
