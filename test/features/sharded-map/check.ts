@@ -4,6 +4,9 @@ import { STATES } from './instruments.ts'
 import { findPlantedBug, PLANTED_BUGS } from './planted-bugs.ts'
 import { runSeed } from './run.ts'
 
+/** Seeds that reach the rarest states. If a change of the protocol makes them miss one, the nightly run still has others. */
+const RARE_SEEDS = [417, 431, 471, 607]
+
 /** Returns the check, with `full` seeds at its full size. */
 export const mapCheck = (name: string, full: number): Check =>
   seedCheck({
@@ -19,8 +22,14 @@ export const mapCheck = (name: string, full: number): Check =>
       report.figure('runs with requireQuorum', outcomes.filter(({ setup }) => setup.requireQuorum).length)
       reportTotals(report, outcomes, { operations: 'operations' })
       if (outcomes.length < 100) return
+      const all = [...outcomes]
+      for (const seed of RARE_SEEDS.filter((one) => one > outcomes.length)) {
+        const outcome = await runSeed(seed)
+        report.expect(outcome.failure === undefined, `seed ${seed}: ${outcome.failure}`)
+        all.push(outcome)
+      }
       for (const state of STATES) {
-        const { length } = outcomes.filter(({ states }) => states.includes(state))
+        const { length } = all.filter(({ states }) => states.includes(state))
         report.figure(state, length, 'runs')
         report.expect(length > 0, `no run has reached "${state}"`)
       }

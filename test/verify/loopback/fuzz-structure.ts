@@ -41,6 +41,7 @@ const MAX_RETAINED_BYTES = 48 * MIB
 export const check: Check = {
   name: 'fuzz-structure',
   title: 'a member sends boundary values in every numeric field of every message; the cluster recovers fully',
+  smallTimeoutMs: 600_000, // it computes for minutes, and shares the cores with several other tests
   async run(size, report, signal) {
     const progress = (text: string): void => report.progress(text)
     const virtual: CampaignResult[] = []
