@@ -5,7 +5,8 @@ import { npmStage } from './ci/run-command.mjs'
 import { runStages } from './ci/stages.mjs'
 import { at } from './setup/root.mjs'
 
-const FULL = ['test', 'test:full', 'test:interop'].map((suite) => npmStage(suite, ['run', suite]))
+// The gate runs much of `test:full` but little of `test:interop`, so a failure is likelier there, and it goes first.
+const FULL = ['test', 'test:interop', 'test:full'].map((suite) => npmStage(suite, ['run', suite]))
 
 // The case studies use real data if it is next to the checkout, and generated data otherwise.
 if (existsSync(at('../shared/data'))) process.env.HEARSAY_DATA ||= at('../shared/data')

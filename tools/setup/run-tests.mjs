@@ -11,6 +11,8 @@ export async function runTests(config, args) {
   const folder = mkdtempSync(join(tmpdir(), 'hearsay-test-'))
   const report = join(folder, 'report.json')
   const reporters = ['--reporter=default', '--reporter=json', `--outputFile.json=${report}`]
+  if (['full', 'interop'].includes(process.env.HEARSAY_SUITE))
+    reporters.push(`--reporter=${at('tools/setup/early-failures.mjs')}`)
   const vitest = at('node_modules/vitest/vitest.mjs')
   keepExtraCertificatesForNpm(folder)
   const code = await runChild(process.execPath, [vitest, 'run', '--config', config, ...reporters, ...args], {
