@@ -2,10 +2,10 @@ import { defineConfig, type ViteUserConfig } from 'vitest/config'
 import { INTEROP, LEFT_TO_NIGHTLY, project, SlowestFirst } from './vitest.config.ts'
 
 /**
- * The checks that replace processes under a constant load. The load takes its share of the CPU first, so beside other
- * tests, too little is left for the processes that start.
+ * The checks that keep both cores busy by themselves, and hold their processes to real deadlines. Beside other tests, too
+ * little of the CPU is left for those processes.
  */
-const UNDER_LOAD = ['test/verify/interop/{chaos,sessions}.ts']
+const UNDER_LOAD = ['test/verify/interop/{chaos,hostile-clients,incidents,sessions}.ts']
 /** The checks that forbid any suspicion. They mostly wait, but a busy machine can delay an ack for a whole second. */
 const IDLE = ['test/verify/interop/{tls,alertmanager,serf-cluster}.ts']
 

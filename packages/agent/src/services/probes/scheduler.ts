@@ -93,16 +93,18 @@ export class ProbeScheduler {
     const controller = new AbortController()
     const signal = AbortSignal.any([stopped, controller.signal])
     const timeoutMs = check.timeoutMs || (check.type === 'script' ? 30_000 : 10_000)
-    const cancel = setDeadline(timeoutMs, () => controller.abort(`timed out after ${formatGoDuration(timeoutMs)}`))
+    let cancel: (() => void) | undefined
     try {
       const probe = this.#loaded.get(check.type) ?? (PROBES[check.type] as () => Promise<Probe>)()
       const run = await probe
       this.#loaded.set(check.type, probe)
+      // On a busy host, loading the probe can take seconds, which says nothing about the service.
+      cancel = setDeadline(timeoutMs, () => controller.abort(`timed out after ${formatGoDuration(timeoutMs)}`))
       return await run(check, signal, this.#tls)
     } catch (error) {
       return failure(`${check.type} check`, error, signal)
     } finally {
-      cancel()
+      cancel?.()
     }
   }
 }
