@@ -659,7 +659,7 @@ const OTHER_METHODS = new Set(
   `constructor close flush members stats protocols findings bootstrap aggregates stores seeds values keys entries scores silences
   notifications state notify fail emit validate deliver onRemoteDelta onReplicaGone onClose unconfirmed knownReplicas
   release readyCheck onListener wrapListener closedError untilServing
-  peek change count encode waitAtMost warn now assertReachable onStopped conclude assertComplete
+  peek change count encode waitAtMost sleep warn now assertReachable onStopped conclude assertComplete
   handOver stop updateWeight onClaim onProgress flush owner review beforeWrite topic topics broadcast trace
   remainingKeys onStop describeOverdue reportKeys acquireOrBorrow nextChange runAsHolder onLease runLoader describeWait checkInvariants revoke revocations proofs publicKeys sendTestMessage`.split(
     /\s+/,
