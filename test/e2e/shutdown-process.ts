@@ -19,7 +19,7 @@ if (mode === 'warnings') node.on('warning', ({ code, message }) => console.warn(
 const state = new Map<string, number>()
 const counts = node.ring('counts', { state })
 const options = {
-  timeoutMs: mode === 'faulty' ? 10_000 : 120_000,
+  timeoutMs: mode === 'default timeout' ? undefined : mode === 'faulty' ? 10_000 : 120_000,
   beforeLeave(): unknown {
     console.log('beforeLeave', node.isClosed)
     if (mode?.startsWith('faulty') === true) void Promise.reject(new Error('a bug'))

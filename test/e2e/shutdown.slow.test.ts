@@ -83,6 +83,14 @@ describe.concurrent('handleShutdown()', () => {
     expect(service.output).toMatch(/1 request did not finish in time.*uncaught exception: Error: a bug.*afterLeave/s)
   })
 
+  it('gives an endless request less time than Docker gives the process, by default', async (context) => {
+    const { state, service, port, exitCode } = await start('default timeout', context)
+    ;(await beginUpload(port)).on('error', () => {})
+    service.signal('SIGTERM')
+    expect([await exitCode(), state.size]).toEqual([1, 100])
+    expect(service.output).toMatch(/1 request did not finish in time.*more than 7000 ms/)
+  })
+
   it.for(['http', 'fastify'])(
     'finishes a download, and cuts a stream that its response announces: %s',
     async (mode, context) => {

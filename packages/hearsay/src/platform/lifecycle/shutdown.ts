@@ -21,7 +21,8 @@ export interface ShutdownOptions {
   readonly delayMs?: number | undefined
   /**
    * The maximum time from the signal until the process exits, in milliseconds. Keep it below your platform's grace
-   * period. Default: 25,000, or 90% of `kill_timeout` under PM2.
+   * period. Running requests get half of it. Default: 25,000, or 90% of `kill_timeout` under PM2. By default, requests also
+   * get at most 7 seconds after `delayMs`, so that the handover fits in the 10 seconds that Docker allows.
    */
   readonly timeoutMs?: number | undefined
   /** Called after the last HTTP request, while the node still works. Stop timers, queue consumers and other servers here. */
@@ -48,6 +49,8 @@ const DEADLINES = {
   afterLeave: 1,
 } as const
 const DEFAULT_TIMEOUT_MS = 25_000
+/** Without the option `timeoutMs`, requests get at most this long. Docker kills a process 10 seconds after the signal. */
+const DEFAULT_DRAIN_MS = 7000
 const PM2_KILL_TIMEOUT_MS = 1600
 const JOIN_WAIT_MS = 2000
 /** How long an event stream that answers a GET request may take to end by itself. */
@@ -183,7 +186,7 @@ export class Shutdown {
     )
     const unfinished = await closing
     if (unfinished[0] !== undefined) {
-      const advice = 'raise timeoutMs, and end each response even if its client has gone'
+      const advice = `raise timeoutMs to give requests more than ${this.#limitMs('servers')} ms, and end each response even if its client has gone`
       problems.report(
         `${plural(unfinished.length, 'request')} did not finish in time, such as ${unfinished[0]}: ${advice}`,
       )
@@ -251,7 +254,14 @@ export class Shutdown {
   }
 
   #remainingMs(step: Step): number {
-    return Math.max(1, Math.ceil(this.#startedAt + DEADLINES[step] * this.#timeoutMs - performance.now()))
+    return Math.max(1, Math.ceil(this.#startedAt + this.#limitMs(step) - performance.now()))
+  }
+
+  /** Returns the time from the signal to a step's deadline. */
+  #limitMs(step: Step): number {
+    const { delayMs = 0, timeoutMs } = this.#options
+    const shareMs = DEADLINES[step] * this.#timeoutMs
+    return step === 'servers' && timeoutMs === undefined ? Math.min(shareMs, delayMs + DEFAULT_DRAIN_MS) : shareMs
   }
 }
 
