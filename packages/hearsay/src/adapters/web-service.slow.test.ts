@@ -417,6 +417,19 @@ describe('a rate limiter', () => {
     expect(net.now - startedAt).toBeLessThan(30)
   })
 
+  it("keeps a client's count in a full map, while a flood of other clients passes", async () => {
+    const { net, members, all } = await start(3, { maxBytes: 20_000 })
+    const store = new RateLimitStore(members[0].map)
+    const flood = async (from: number, to: number): Promise<void> => {
+      for (let round = from; round < to; round++) await all((key) => hits(store, `${round}-${key}`))
+    }
+    await flood(0, 5)
+    for (let i = 0; i < 5; i++) await net.settle(hits(store, 'admin'))
+    expect(await net.settle(members[0].map.get('admin'))).toBeUndefined() // it has found no room
+    await flood(5, 40)
+    expect(await net.settle(hits(store, 'admin'))).toBe(6)
+  })
+
   // regression: chosen-keys-switch-off-a-rate-limit
   it.each(['shard', 'map'])('keeps one count for all servers when a client has filled the %s', async (what) => {
     const { net, members, all } = await start(3, what === 'map' ? { maxBytes: 20_000 } : {})
