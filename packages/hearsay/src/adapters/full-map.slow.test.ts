@@ -61,7 +61,7 @@ const openSite = async (size: number): Promise<Site> =>
   new Site(await start(size, { maxBytes: MAX_BYTES }, 1, { latency: 0.5 }))
 
 describe.each([1, 2, 3])('a full map of sessions on %i servers', (size) => {
-  // regression: one-client-blocks-all-logins-for-a-day, crawlers-take-a-fastify-site-down
+  // regression: one-client-blocks-all-logins-for-a-day, crawlers-take-a-fastify-site-down, rotating-session-ids-fills-the-map
   it('lets everybody log in, and logs nobody out, while a client never sends a cookie back', async () => {
     const site = await openSite(size)
     await site.logIn(KEYS)
