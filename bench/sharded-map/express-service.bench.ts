@@ -36,6 +36,7 @@ const SYSTEMS: readonly System[] = [
 ]
 /** The number of requests before the early measurement. */
 const EARLY_REQUESTS = 5000
+const WARM_UP_TURNS = 60
 const USERS = 500
 const ROUND_SECONDS = 3
 const FIGURES = ['CPU per request', 'median latency', 'p99 latency'] as const
@@ -85,7 +86,8 @@ class Service {
     const requests: Promise<number>[] = []
     for (let dueAt = performance.now(); requests.length < rate * ROUND_SECONDS; ) {
       dueAt -= (1000 * Math.log(1 - Math.random())) / rate
-      if (dueAt > performance.now()) await sleep(dueAt - performance.now())
+      const waitMs = dueAt - performance.now()
+      if (waitMs > 0) await sleep(waitMs)
       const startedAt = performance.now()
       requests.push(this.#randomRequest().then(() => performance.now() - startedAt))
     }
@@ -157,9 +159,10 @@ async function compare(
   at: number[],
   times: number,
 ): Promise<void> {
-  for (const [i, service] of services.entries()) {
-    console.error(`  … warming ${systems[i]} up`)
-    await service.warmUp(after)
+  // The systems take turns, because V8 discards optimized code in a process that stays idle. That would favor the last system.
+  for (let turn = 1; turn <= WARM_UP_TURNS; turn++) {
+    if (turn % 10 === 0) console.error(`  … warm-up, turn ${turn} of ${WARM_UP_TURNS}`)
+    for (const service of services) await service.warmUp((after * turn) / WARM_UP_TURNS)
   }
   const byRate = new Map(at.map((rate) => [rate, [] as number[][][]]))
   for (let round = 0; round < times; round++) {

@@ -200,6 +200,34 @@ describe('a full map of sessions', () => {
     expect(await site.missing(KEYS)).toEqual([])
   })
 
+  it('lets no member that was paused through many deploys bring an evicted session or a logout back', async () => {
+    const site = await openSite(2)
+    const { net, members, add } = site.cluster
+    const ids: string[] = []
+    for (let i = 0; ids.length < 4; i++) if (shardOf(`id-${i}`) === 0) ids.push(`id-${i}`)
+    const [evicted, out, idle, busy] = ids as [string, string, string, string]
+    await net.settle(site.next.set(evicted, sessionOf()))
+    await site.logIn([out])
+    net.pause(members[0].node)
+    site.stores.shift()
+    await net.advance(30_000)
+    await net.settle(site.next.destroy(out))
+    await site.flood(300)
+    const others = range(3000).filter((i) => shardOf(`${i}`) !== 0) // their logouts displace that one
+    await net.settle(Promise.all(others.map((i) => site.next.destroy(`${i}`))))
+    for (const deploy of range(14)) {
+      const { node: old } = members.at(-1) as Member
+      const { map } = await add(undefined, { join: [old.address] })
+      await net.settle(map.ready().then(() => old.leave()))
+      site.stores = [new SessionStore(map)]
+      await site.logIn([deploy === 0 ? idle : busy])
+    }
+    net.resume(members[0].node)
+    await net.settle(members[0].node.join([(members.at(-1) as Member).node.address]))
+    await net.advance(30_000)
+    expect(await site.missing(ids)).toEqual([evicted, out])
+  })
+
   it('logs nobody out on a member that has the map open without a store', async () => {
     const cluster = await start(2, { maxBytes: MAX_BYTES }, 1, { latency: 0.5 })
     const site = new Site({ ...cluster, members: cluster.members.slice(0, 1) as never })

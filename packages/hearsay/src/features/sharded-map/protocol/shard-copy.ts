@@ -165,6 +165,10 @@ export class ShardCopy implements Stamp {
   #entries: Map<string, Entry> | undefined
   /** Pairs of a writer and its highest version. The last pair is the latest change, which identifies the whole copy. */
   #vector: number[] = []
+  /** The version of the first change, or 0 if there was none. */
+  #firstVersion = 0
+  /** The highest version of the writers that have been dropped from the vector. */
+  #forgottenVersion = 0
 
   get writer(): number {
     return this.#vector[this.#vector.length - 2] ?? 0
@@ -205,6 +209,7 @@ export class ShardCopy implements Stamp {
       this.#set(key, entry)
     }
     this.view = change.view
+    this.#firstVersion ||= change.version
     if (change.result !== undefined) (this.results ??= []).push(change.result)
     if (replaced === undefined && this.#vector.length > 0 && this.writer === change.writer)
       this.#vector[this.#vector.length - 1] = change.version
@@ -225,6 +230,8 @@ export class ShardCopy implements Stamp {
     const copy = new ShardCopy()
     for (const [key, entry] of this.entries) copy.#set(key, entry)
     copy.#vector = [...this.#vector]
+    copy.#firstVersion = this.#firstVersion
+    copy.#forgottenVersion = this.#forgottenVersion
     copy.results = this.results && [...this.results]
     for (const change of changes) copy.apply(change)
     return copy
@@ -235,12 +242,14 @@ export class ShardCopy implements Stamp {
     const copy = new ShardCopy()
     for (const [key, ours] of this.entries) {
       const theirs = other.get(key)
-      if (!other.covers(ours))
-        copy.#set(key, theirs === undefined || this.covers(theirs) ? ours : resolve(ours, theirs))
-      else if (theirs !== undefined) copy.#set(key, theirs)
+      if (theirs === undefined) copy.#set(key, other.#hasRemoved(ours) ? undefined : ours)
+      else if (other.covers(ours)) copy.#set(key, theirs)
+      else copy.#set(key, this.covers(theirs) ? ours : resolve(ours, theirs))
     }
     for (const [key, theirs] of other.entries)
-      if (this.get(key) === undefined && !this.covers(theirs)) copy.#set(key, theirs)
+      if (this.get(key) === undefined && !this.#hasRemoved(theirs)) copy.#set(key, theirs)
+    copy.#firstVersion = Math.min(this.#firstVersion || dot.version, other.#firstVersion || dot.version)
+    copy.#forgottenVersion = Math.max(this.#forgottenVersion, other.#forgottenVersion)
     copy.#record([...other.#dots(), ...this.#dots(), dot])
     copy.view = Math.max(this.view, other.view)
     copy.results = [...(this.results ?? []), ...(other.results ?? [])]
@@ -261,6 +270,8 @@ export class ShardCopy implements Stamp {
   /** Expiry times are sent as the time that is left after `now`, so the members' clocks need not agree. */
   write(into: ByteWriter, now: number): void {
     into.integer(this.view)
+    into.integer(this.#firstVersion)
+    into.integer(this.#forgottenVersion)
     into.integer(this.#vector.length / 2)
     for (const number of this.#vector) into.integer(number)
     into.integer(this.#entries?.size ?? 0)
@@ -278,6 +289,8 @@ export class ShardCopy implements Stamp {
   static read(from: ByteReader, clock: Clock): ShardCopy {
     const copy = new ShardCopy()
     copy.view = from.integer('a view number', 0, clock.maxView)
+    copy.#firstVersion = from.integer('a version', 0, clock.maxVersion)
+    copy.#forgottenVersion = from.integer('a version', 0, clock.maxVersion)
     for (let left = from.integer('the number of writers', 0, MAX_RECEIVED.writers); left > 0; left--) {
       const { writer, version } = readDot(from, clock)
       if (copy.#indexOf(writer) >= 0) from.fail('a writer is repeated')
@@ -290,6 +303,16 @@ export class ShardCopy implements Stamp {
     for (let left = from.integer('the number of results', 0, MAX_RECEIVED.results); left > 0; left--)
       (copy.results ??= []).push(readResult(from))
     return copy
+  }
+
+  /**
+   * Returns whether this copy lacks another copy's entry because it has removed that entry. If the entry is as old as the writers
+   * that this copy has forgotten, the vector cannot tell. A session or a cached value then counts as removed, because evicting one
+   * does less harm than undoing a logout.
+   */
+  #hasRemoved(entry: Entry): boolean {
+    if (entry.use === USES.kept || this.#indexOf(entry.writer) >= 0) return this.covers(entry)
+    return entry.version >= this.#firstVersion && entry.version <= this.#forgottenVersion
   }
 
   #set(key: string, entry: Entry | undefined): void {
@@ -321,6 +344,9 @@ export class ShardCopy implements Stamp {
     const inUse = new Set(excess > 0 ? Array.from(this.entries, ([, entry]) => entry.writer) : [])
     const kept = [...versions].filter(([writer], i) => i >= excess || inUse.has(writer))
     this.#vector = ([] as number[]).concat(...kept.slice(-MAX_RECEIVED.writers)) // without spare capacity
+    if (excess <= 0) return
+    for (const [writer, version] of versions)
+      if (this.#indexOf(writer) < 0) this.#forgottenVersion = Math.max(this.#forgottenVersion, version)
   }
 
   /** Returns the index of a writer's pair, or -2. */
