@@ -149,6 +149,20 @@ describe('a full map of sessions', () => {
     expect(await site.missing(['express', 'fastify', 'first visit'])).toEqual(['first visit'])
   })
 
+  it('counts no session as used for a cookie whose session has ended', async () => {
+    const site = await openSite(1)
+    const { net } = site.cluster
+    const store = site.next
+    const load = (): Promise<unknown> => net.settle(new Promise((resolve) => store.get('old', resolve)))
+    session({ store, secret: 'test', resave: false, saveUninitialized: false, genid: () => 'new' })
+    await net.settle(store.set('old', sessionOf())).then(load)
+    await net.settle(store.destroy('old')).then(load)
+    Reflect.get(store, 'generate')({ sessionID: 'old', sessionStore: store, headers: {} })
+    await net.settle(store.set('new', sessionOf()))
+    await site.flood(400)
+    expect(await site.missing(['new'])).toEqual(['new'])
+  })
+
   it('keeps what it has evicted away, and remembers who has come back, through crashes and restarts', async () => {
     const cluster = await start(0, { maxBytes: MAX_BYTES }, 1, { latency: 0.5 })
     const { net, members, add } = cluster
@@ -251,6 +265,16 @@ describe('a full map of sessions', () => {
     for (const i of range(30)) await net.settle(Promise.all(range(100).map((j) => site.next.destroy(`${i} ${j}`))))
     await net.settle(Promise.all([store.set('early', early), store.set('late', stream('late'))]))
     expect(await site.missing(['early', 'late'])).toEqual(['early'])
+  })
+
+  it('forgets the oldest logouts first, also if one member has less memory', async () => {
+    const cluster = await start(1, { maxBytes: 100_000 })
+    const { net, add } = cluster
+    await net.settle((await add({ maxBytes: MAX_BYTES })).map.ready())
+    const store = new Site(cluster).next
+    for (const i of range(1000)) await net.settle(store.destroy(`${i}`))
+    const latest = range(20).map((i) => `${980 + i}`)
+    for (const id of latest) expect(await net.settle(store.set(id, sessionOf()).then(() => store.get(id)))).toBeNull()
   })
 
   it('keeps a member with less memory within its limit', async () => {

@@ -125,6 +125,16 @@ it('leaves an exact limiter on its map exact during a flood of keys, and resets 
   expect((await net.settle(general.increment('last'))).totalHits).toBe(1)
 })
 
+it('gives the window after a reset its whole length, although another process remembers the old one', async () => {
+  const { net, members } = await start(2)
+  const open = ({ map }: Member) => new RateLimiterHearsay({ storeClient: map, points: 5, duration: 60, ...NEVER })
+  const [a, b] = [open(members[0]), open(members[1])]
+  await net.settle(b.consume('k').then(() => net.sleep(50_000)))
+  await net.settle(a.delete('k').then(() => net.sleep(1000)))
+  await net.settle(b.consume('k').then(() => net.sleep(1000)))
+  expect((await net.settle(a.get('k')))?.msBeforeNext).toBeGreaterThan(57_000)
+})
+
 it('stores its counts when the only process stops', async () => {
   const { net, add } = await start(0)
   const { node, map, warnings } = await add({}, { dataDir: '/data' })

@@ -425,9 +425,27 @@ describe('a rate limiter', () => {
     }
     await flood(0, 5)
     for (let i = 0; i < 5; i++) await net.settle(hits(store, 'admin'))
-    expect(await net.settle(members[0].map.get('admin'))).toBeUndefined() // it has found no room
+    expect(members.flatMap(({ warnings }) => warnings)).toContain('ERR_STORE_FULL')
     await flood(5, 40)
     expect(await net.settle(hits(store, 'admin'))).toBe(6)
+  })
+
+  it("keeps a login's count in a full map through a flood on another limiter and a deploy, until resetAll()", async () => {
+    const { net, members, all, add } = await start(1, { maxBytes: 200_000 })
+    const general = new RateLimitStore(members[0].map)
+    const logins = ({ map }: Member): RateLimitStore => new RateLimitStore(map, { prefix: 'login' })
+    const flood = async (from: number, to: number): Promise<void> => {
+      for (let i = 4 * from; i < 4 * to; i++) await all((key) => hits(general, `${i >> 2}-${key}`))
+    }
+    await flood(0, 2)
+    await net.settle(hits(logins(members[0]), 'admin'))
+    await flood(2, 12)
+    expect(statsOf(members[0])['bytes']).toBeLessThan(210_000)
+    const next = await add()
+    await net.settle(next.map.ready().then(() => members[0].node.leave()))
+    expect(await net.settle(hits(logins(next), 'admin'))).toBe(2)
+    await net.settle(logins(next).resetAll())
+    expect(await net.settle(hits(logins(next), 'admin'))).toBe(1)
   })
 
   // regression: chosen-keys-switch-off-a-rate-limit
@@ -557,5 +575,33 @@ describe('the structured codec', () => {
     expect(() => encodeStructured(new Set(bigints))).toThrow('same hash')
     const numbers = new Set(Array.from({ length: 30_000 }, (_, i) => [i * 1024, i / 7, BigInt(i) << 32n][i % 3]))
     expect((decodeStructured(encodeStructured(numbers)) as Set<unknown>).size).toBe(numbers.size)
+  })
+})
+
+describe('a session that is used shortly before its end', () => {
+  const short = (): object => ({ cookie: { originalMaxAge: 60_000 } })
+
+  it('lasts, although the other side of a partition has seen it end', async () => {
+    const { net, members } = await start(2)
+    const [here, there] = [new SessionStore(members[0].map), new SessionStore(members[1].map)]
+    await net.settle(here.set('id', short()))
+    const heal = net.partition([members[0].node], [members[1].node])
+    await net.settle(net.sleep(50_000).then(() => here.set('id', short())))
+    expect(await net.settle(net.sleep(15_000).then(() => there.get('id')))).toBeNull()
+    heal()
+    expect(await net.settle(net.sleep(15_000).then(() => here.get('id')))).not.toBeNull()
+  })
+
+  it('lasts, although a disk was failing at that time', async () => {
+    const { net, add } = await start(0)
+    const { node, map } = await add({}, { dataDir: '/data' })
+    const store = new SessionStore(map)
+    await net.settle(store.set('id', short()).then(() => net.sleep(40_000)))
+    const repair = net.disk(node).fail()
+    store.set('other', short(), () => {})
+    await net.settle(net.sleep(1000).then(() => store.touch('id', short())))
+    await net.advance(4000)
+    repair()
+    expect(await net.settle(net.sleep(50_000).then(() => store.get('id')))).not.toBeNull()
   })
 })

@@ -2,7 +2,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { nextTick } from 'hearsay-common/node'
 import { type Session, type SessionData, Store } from 'express-session'
-import { BoundedMap, checkOptions, copyString, errorMessage, numbers } from 'hearsay-common'
+import { BoundedMap, checkOptions, copyString, errorMessage, type HearsayError, numbers } from 'hearsay-common'
 import {
   type CallOptions,
   CONDITIONS,
@@ -69,6 +69,8 @@ const SLACK = 0.01
 const BATCH_MS = 1000
 /** Once a key is served again, the renewals that have waited for it arrive within this time. */
 const RETRY_MS = 1000
+/** A renewal that a full disk has refused is repeated after this time. */
+const DISK_RETRY_MS = 5000
 /** Records that a session's cookie has come back. */
 const RETURNED = { type: OPERATIONS.renew, condition: CONDITIONS.present, ttlMs: Infinity, argument: 0, isUsed: true }
 /**
@@ -151,6 +153,7 @@ export class SessionStore extends Store {
   get(id: string, callback?: SessionCallback<SessionData | null>): Promise<SessionData | null> | undefined {
     const onLoaded: typeof callback = (error, session) => {
       if (session && !this.#returned.has(keyOf(id))) this.#returned.set(copyString(keyOf(id)), true)
+      if (session === null) this.#returned.delete(keyOf(id))
       if (session === null && this.#map.mayLackKeys) this.#missed.run(id, () => callback?.(error, session))
       else callback?.(error, session)
     }
@@ -401,9 +404,15 @@ export class SessionStore extends Store {
 
   #sendRenewal(key: string, renewal: Operation): void {
     const endsAt = this.#map.now() + renewal.ttlMs - GRACE_MS
+    const send = (ttlMs: number): Promise<unknown> =>
+      this.#map.change(key, { ...renewal, ttlMs }, { timeoutMs: MAX_TIMEOUT_MS }).catch(async (error: HearsayError) => {
+        if (error.code !== 'ERR_FILE') throw error
+        await this.#map.sleep(DISK_RETRY_MS)
+        const leftMs = Math.ceil(endsAt - this.#map.now())
+        return this.#renewing.get(key) === endsAt && leftMs > 0 && send(leftMs + GRACE_MS)
+      })
     if (renewal.condition === CONDITIONS.always) this.#renewing.set(key, endsAt)
-    this.#map
-      .change(key, renewal, { timeoutMs: MAX_TIMEOUT_MS })
+    send(renewal.ttlMs)
       .catch((error: unknown) => this.#map.warn('ERR_TIMEOUT', `a session was not renewed: ${errorMessage(error)}`))
       .finally(() => this.#renewing.get(key) === endsAt && this.#renewing.delete(key))
   }

@@ -8,6 +8,14 @@ const MIN_COUNTS = 1024
 /** A full table treats all counts above this one, and all bans, as equal. */
 const MAX_RANK = 65_536
 
+/** Ends a limiter's prefix in the key of a count. */
+export const SEPARATOR = '|'
+
+/** Returns the start of a count's key that names its limiter, with the separator. */
+export function prefixOf(key: string): string {
+  return key.slice(0, key.lastIndexOf(SEPARATOR) + 1)
+}
+
 /** A client's requests in its current window. */
 export interface Count {
   readonly value: number

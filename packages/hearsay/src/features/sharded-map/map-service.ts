@@ -3,6 +3,7 @@ import type { TraceContext } from '../../core/trace-context.ts'
 import { type Codec, decodeValue, encodeValue } from '../../plugin-api/codec.ts'
 import { HANDLERS, writerFor } from '../ring/index.ts'
 import { applyCount, type Count, encodeSum, encodeTotal, RecentCounts } from './count.ts'
+import { CountEviction } from './count-eviction.ts'
 import type { Holder } from './holder.ts'
 import { checkRoom, crowdedKeys } from './memory.ts'
 import type { LocalShard, ReplicatedShards } from './protocol/replicated-shards.ts'
@@ -53,8 +54,7 @@ export class MapService {
   readonly #holder: Holder
   readonly #shards: ReplicatedShards
   readonly #valueName: string
-  /** The counts for which the map has no room. They have no backup, but keep a client from switching a limit off. */
-  readonly #overflow: RecentCounts
+  readonly #countEviction: CountEviction
   /** When counts were lately set or reset, on the ring's clock. Requests that were answered before then no longer count. */
   readonly #replacements: RecentCounts<Count & { readonly time: number }>
 
@@ -65,7 +65,13 @@ export class MapService {
     this.#holder = holder
     this.#shards = holder.shards
     this.#valueName = `a value of ${this.subject}`
-    this.#overflow = new RecentCounts(holder.options.maxBytes)
+    this.#countEviction = new CountEviction(holder, (entry) => {
+      try {
+        return this.#countOf(entry, this.#now)
+      } catch {
+        return undefined // the application has stored something else in this map
+      }
+    })
     this.#replacements = new RecentCounts(holder.options.maxBytes)
   }
 
@@ -151,7 +157,7 @@ export class MapService {
     const isLazyBatch = operations.every(isLazy)
     const recorded = sequence > 0 ? shards.local.resultOf(id, slot, sequence) : undefined
     if (recorded === 'superseded') return { status: STATUSES.superseded, body: NOTHING }
-    if (isLazyBatch && shards.pending.writes > this.#overflow.capacity) return RETRY
+    if (isLazyBatch && shards.pending.writes > this.#replacements.capacity) return RETRY
     const body =
       recorded ?? (sequence === 0 ? this.#removeExpired(key, shard) : this.#run(key, shard, batch, isLazyBatch))
     const reply = { status: STATUSES.served, body }
@@ -181,6 +187,7 @@ export class MapService {
   ): Uint8Array {
     const writer = writerFor()
     if (!isLazyBatch) this.#evictFor(key, shard, operations)
+    if (shard.get(key)?.isTombstone !== false && operations.some(startsCount)) this.#countEviction.makeRoom(shard, key)
     const now = this.#now
     const found = shard.get(key)
     const stored = found?.isTombstone === true && found.expiresAt <= now ? undefined : found // the sweep removes it
@@ -348,6 +355,9 @@ export class MapService {
       const expiresAt = Math.max(current?.expiresAt ?? 0, now + MIN_TOMBSTONE_MS, isUnknown ? now + ttlMs : 0)
       return stored?.isFinal === true ? { response: NO } : { response: existed, entry: new Entry(dot, null, expiresAt) }
     }
+    // A store deletes only sessions that have expired. A tombstone would undo their renewal on the other side of a partition.
+    if (this.#holder.purpose === 'sessions' && operation.condition === current?.version)
+      return { response: YES, entry: undefined }
     const entry = stored?.isFinal === true ? undefined : this.#holder.tombstone(dot) // the other side may have the key
     return entry === undefined && current === undefined ? { response: NO } : { response: existed, entry }
   }
@@ -378,26 +388,22 @@ export class MapService {
     const { time } = this.#shards
     const leftMs = time > lateAt ? (deadline - time) / 1000 : Infinity
     const isReplacement = !isLazy(operation)
-    const inMap = this.#countOf(stored, now)
-    const overflow = inMap === undefined ? this.#overflow.get(key, now) : undefined
-    const before = inMap ?? overflow
-    if (!(leftMs > 0) || (time > lateAt && lateAt <= (this.#replacements.get(key, now)?.time ?? -Infinity)))
+    const before = this.#countOf(stored, now)
+    const replacedAt = this.#replacements.get(key, now)?.time ?? -Infinity
+    if (!(leftMs > 0) || (time > lateAt && lateAt <= replacedAt))
       return { response: encodeTotal(false, time, before, now) }
     if (isReplacement)
       this.#replacements.set(key, { time, value: 0, isBlocked: false, expiresAt: now + RESULT_MS }, now)
-    const after = applyCount(before, operation, now, leftMs)
+    // The sender may still remember the window from before a reset, but no window starts earlier than the reset.
+    const minLeftMs = replacedAt > 0 ? operation.ttlMs - (time - replacedAt) / 1000 : 0
+    const after = applyCount(before, operation, now, Math.max(leftMs, minLeftMs))
     const response = encodeTotal(true, time, operation.condition === COUNTS.reset ? before : after, now)
     if (after === before) return { response }
-    if (overflow !== undefined) this.#overflow.set(key, undefined, now)
     if (after === undefined) return { response, entry: this.#holder.tombstone(dot) }
     const entry = this.#entryOf(after, dot)
-    const excess = isReplacement || after.isBlocked ? BAN_RESERVE : 0
-    const refusal = inMap === undefined ? checkRoom(this.#holder, shard, key, entry, excess) : undefined
-    if (refusal === undefined) return { response, entry }
-    if (isReplacement) throw refusal
-    this.#overflow.set(key, after, now)
-    this.#holder.onFull('has no room for some counts, which therefore have no backup')
-    return { response }
+    const refusal = isReplacement && !before ? checkRoom(this.#holder, shard, key, entry, BAN_RESERVE) : undefined
+    if (refusal !== undefined) throw refusal
+    return { response, entry }
   }
 
   #countOf(entry: Entry | undefined, now: number): Count | undefined {
@@ -428,6 +434,10 @@ export function mergeSessions(codec: Codec<unknown>, ...values: Uint8Array[]): U
   } catch {
     return undefined // a read of the key reports that it cannot be decoded
   }
+}
+
+function startsCount({ type, condition }: Operation): boolean {
+  return type === OPERATIONS.count && (condition === COUNTS.add || condition === COUNTS.block)
 }
 
 function isEvictable(type: number): boolean {

@@ -4,7 +4,7 @@ import { sha256 } from '../../core/sha256.ts'
 import { DEFAULT_TIMEOUT_MS } from '../ring/index.ts'
 import type { ShardedMap } from './api.ts'
 import { MAX_TIMEOUT_MS, MOVING_MS, SLOW_MS } from './client.ts'
-import type { Sum } from './count.ts'
+import { prefixOf, SEPARATOR, type Sum } from './count.ts'
 import type { CountLimits } from './counters.ts'
 import type { OpenShardedMap } from './sharded-map.ts'
 import { COUNTS, MAX_TTL_MS, OPERATIONS, type Penalty } from './wire.ts'
@@ -16,7 +16,6 @@ export const HASHED = 'sha256:'
 
 /** A prefix and a key of these lengths, in UTF-16 code units, always fit in a map's key together. */
 const MAX_LENGTH = { prefix: 100, key: 230 } as const
-const SEPARATOR = '|'
 /** How many keys {@link forEachKey} works on at once. */
 const BATCH = 100
 /** Holds the kind of store that uses a map. The CommonJS and the ESM build share this symbol. */
@@ -171,7 +170,7 @@ export class Limiter {
 
   resetAll(): Promise<void> {
     const operation = { type: OPERATIONS.count, condition: COUNTS.reset, ttlMs: Infinity }
-    const isOwn = (key: string): boolean => key.slice(0, key.lastIndexOf(SEPARATOR) + 1) === this.#start
+    const isOwn = (key: string): boolean => prefixOf(key) === this.#start
     const { writeMs = DEFAULT_TIMEOUT_MS } = this.#limits
     return this.#map.use(async (map) => {
       map.assertReachable()

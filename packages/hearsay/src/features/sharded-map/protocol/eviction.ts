@@ -97,7 +97,7 @@ export class Eviction {
     }
   }
 
-  /** Makes room for one more tombstone, among those of the shards that this node serves. */
+  /** Makes room for one more tombstone. */
   limitTombstones(max: number): void {
     for (let i = 0; i < 2 && this.#table.tombstones > max; i++) this.#evictOldest('tombstone')
   }
@@ -107,7 +107,7 @@ export class Eviction {
     const { shard: id, key, version, use } = victim
     const shard = this.#owner.open(id)
     const entry = shard?.get(key)
-    if (shard === undefined || entry?.version !== version || entry.use === USES.kept) return
+    if (shard === undefined || entry?.version !== version || (entry.use === USES.kept && !entry.isTombstone)) return
     if (entry.use > use || this.#reads.has(key)) link.send({ type: 'used', shard: id, key })
     else this.#remove(shard, victim)
   }
@@ -126,7 +126,6 @@ export class Eviction {
       const freed = withIndex((this.#table.get(id) as Shard).bytes - bytes, bytes)
       this.#requestedAt.set(entry, this.#owner.elapsed())
       if (shard !== undefined) this.#remove(shard, victim)
-      else if (kind === 'tombstone') continue
       else this.#owner.ownerOf(id)?.send({ type: 'evict', shard: id, key, version, use })
       return freed
     }
@@ -159,7 +158,7 @@ export class Eviction {
   }
 }
 
-function mayHave({ copy, state }: Shard, kind: Kind): boolean {
-  if (kind === 'tombstone') return copy.tombstones > 0 && state === 'serving'
+function mayHave({ copy }: Shard, kind: Kind): boolean {
+  if (kind === 'tombstone') return copy.tombstones > 0
   return kind === 'unused' ? copy.unusedBytes > 0 : copy.bytes > copy.unusedBytes
 }
