@@ -135,6 +135,27 @@ it('gives the window after a reset its whole length, although another process re
   expect((await net.settle(a.get('k')))?.msBeforeNext).toBeGreaterThan(57_000)
 })
 
+it.for(['nestjs', 'flexible'])('keeps the counts of logins while a flood fills another limiter (%s)', async (kind) => {
+  const { net, members, all } = await start(1, { maxBytes: 100_000 })
+  const [{ map }] = members
+  const hit = async (name: string, key: string): Promise<number> => {
+    if (kind === 'nestjs') return (await new ThrottlerStore(map).increment(key, 60_000, 5, 0, name)).totalHits
+    const limiter = new RateLimiterHearsay({ storeClient: map, keyPrefix: name, points: 5, duration: 60 })
+    return (await limiter.consume(key)).consumedPoints
+  }
+  await net.settle(hit('login', 'admin').then(() => net.sleep(10)))
+  for (let i = 0; i < 4; i++) await all((key) => hit('general', `${i} ${key}`))
+  expect(await net.settle(hit('login', 'admin'))).toBe(2)
+})
+
+it('leaves an exact limiter exact in a process that gets requests while it starts', async () => {
+  const { net, add } = await start(0)
+  const { node, map } = await add({}, { dataDir: '/data', join: 'n0' })
+  await net.settle(map.ready().then(() => express(map, {})('admin')))
+  await net.settle(node.leave())
+  expect(await net.settle(express((await net.restart(node)).shardedMap('m'), {})('admin'))).toBe(2)
+})
+
 it('stores its counts when the only process stops', async () => {
   const { net, add } = await start(0)
   const { node, map, warnings } = await add({}, { dataDir: '/data' })

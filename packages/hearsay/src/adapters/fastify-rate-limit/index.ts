@@ -69,7 +69,7 @@ export function createStore(
     child(settings: Settings): FastifyStore {
       const { routeInfo: { method, url } = {}, max, timeWindow } = settings
       const name = (url === undefined ? [max, timeWindow] : [method, url]).map(String).join(' ')
-      return new Store(settings, new Limiter(map, { ...options, prefix: `${this.#limiter.prefix} ${name}` }))
+      return new Store(settings, this.#limiter.child(name))
     }
   }
 }

@@ -37,7 +37,7 @@ export class ThrottlerStore {
   /** Counts a request. The first one over the limit blocks the client for `blockMs`, and then a new window starts. */
   async increment(key: string, ttlMs: number, limit: number, blockMs: number, name: string): Promise<ThrottlerRecord> {
     const penalty = blockMs > 0 ? { limit, blockMs, factor: 0 } : undefined
-    const sum = await this.#limiter.add(`${name.length}:${name}:${key}`, 1, ttlMs, penalty)
+    const sum = await this.#limiter.child(name).add(key, 1, ttlMs, penalty)
     const seconds = Math.ceil(sum.ttlMs / 1000)
     const isBlocked = sum.isBlocked || sum.value > limit
     return { totalHits: sum.value, timeToExpire: seconds, isBlocked, timeToBlockExpire: isBlocked ? seconds : 0 }

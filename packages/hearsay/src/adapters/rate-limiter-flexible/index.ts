@@ -37,7 +37,10 @@ export class RateLimiterHearsay extends StoreLimiter {
   /** @throws {HearsayError} `ERR_BAD_OPTION` */
   constructor(options: RateLimiterHearsayOptions) {
     super(options)
-    this.#limiter = new Limiter(options.storeClient, { prefix: 'flexible', timeoutMs: options.timeoutMs })
+    this.#limiter = new Limiter(options.storeClient, {
+      prefix: `flexible ${this.keyPrefix}`,
+      timeoutMs: options.timeoutMs,
+    })
   }
 
   override consume(...args: Parameters<RateLimiterStoreAbstract['consume']>): Promise<RateLimiterRes> {

@@ -232,7 +232,9 @@ export class MapClient {
     if (waitMs <= 0) return this.#cancel(call, this.#timeout(call, timeoutMs))
     if (fallback !== undefined) {
       const silentMs = this.silentMs(call.request?.shard ?? shardOf(call.key))
-      const leftMs = Math.min(fallback.afterMs - silentMs, Math.max(fallback.afterMs, MOVING_MS) - ageMs)
+      // A process that has just started knows no counts, so it would let every client begin at zero.
+      const movingMs = Math.max(Math.max(fallback.afterMs, MOVING_MS) - ageMs, this.#startsUntil - now)
+      const leftMs = Math.min(fallback.afterMs - silentMs, movingMs)
       if (leftMs > 0) waitMs = Math.min(waitMs, leftMs)
       else {
         call.fallback = undefined

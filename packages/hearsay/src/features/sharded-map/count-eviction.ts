@@ -1,4 +1,4 @@
-import { randomFloat } from 'hearsay-common'
+import type { HearsayError } from 'hearsay-common'
 import { type Count, prefixOf } from './count.ts'
 import type { Holder } from './holder.ts'
 import { checkRoom } from './memory.ts'
@@ -33,35 +33,44 @@ export class CountEviction {
     this.#countOf = countOf
   }
 
-  /** Call it on a key's owner, before the key gets its first count. */
-  makeRoom(shard: LocalShard, key: string): void {
-    const { shards, context } = this.#holder
-    const code = checkRoom(this.#holder, shard, key, NEW_COUNT)?.code
-    if (code !== 'ERR_STORE_FULL' && code !== 'ERR_TOO_LARGE') return
+  /**
+   * Call it on a key's owner, before the key gets its first count. Returns an error if it has found nothing to evict.
+   * @param sparesBans - Set if the caller would rather fail than end a ban.
+   */
+  makeRoom(shard: LocalShard, key: string, sparesBans: boolean): HearsayError | undefined {
+    const { shards } = this.#holder
+    let refusal = checkRoom(this.#holder, shard, key, NEW_COUNT)
+    if (refusal === undefined || refusal.code === 'ERR_BUSY') return refusal
     this.#holder.onFull('is full, and forgets the lowest counts')
-    if (code === 'ERR_TOO_LARGE') {
-      const keys = this.#lowestIn([shard]).map((victim) => victim.key)
-      return void (keys.length > 0 && shards.remove(shard, keys))
-    }
-    const isSampled = ({ id }: LocalShard): boolean =>
-      randomFloat(() => context.host.random()) * shards.local.keys < SAMPLE.size && context.ownership.isOwner(id)
-    if (this.#victims.length === 0) this.#victims = this.#lowestIn([...shards.local].filter(isSampled))
+    const isCrowded = refusal.code === 'ERR_TOO_LARGE'
+    while (this.#victims.length > 0 && !this.#isCurrent(this.#victims.at(-1) as Victim)) this.#victims.pop()
+    if (!isCrowded && this.#victims.length === 0) this.#victims = this.#lowestIn(shards.local, shards.local.keys)
+    const victims = isCrowded ? this.#lowestIn([shard], shard.copy.size) : this.#victims
     // Freeing twice the need lets a map shrink that a failover has overfilled.
-    for (let bytes = 2 * sizeOf(key, NEW_COUNT); bytes > 0 && this.#victims.length > 0; ) {
-      const victim = this.#victims.pop() as Victim
-      const home = shards.open(victim.shard)
-      if (home?.get(victim.key) !== victim.entry) continue
-      shards.remove(home, [victim.key])
+    for (let bytes = isCrowded ? Infinity : 2 * sizeOf(key, NEW_COUNT); bytes > 0 && victims.length > 0; ) {
+      const victim = victims.pop() as Victim
+      if (!this.#isCurrent(victim) || (sparesBans && victim.count.isBlocked)) continue
+      shards.remove(shards.open(victim.shard) as LocalShard, [victim.key])
       bytes -= sizeOf(victim.key, victim.entry)
+      refusal = undefined
     }
+    return refusal
   }
 
-  #lowestIn(sample: readonly LocalShard[]): Victim[] {
+  #isCurrent({ shard, key, entry }: Victim): boolean {
+    return this.#holder.shards.open(shard)?.get(key) === entry
+  }
+
+  /** Samples evenly among `total` keys. A sample of whole shards could miss those that a client has crowded. */
+  #lowestIn(shards: Iterable<LocalShard>, total: number): Victim[] {
+    const { host, ownership } = this.#holder.context
+    const step = Math.max(1, Math.ceil(total / SAMPLE.size))
+    let position = host.random() % step
     const byPrefix = new Map<string, Victim[]>()
     let largest: Victim[] = []
-    for (const shard of sample) {
-      for (const [key, entry] of shard.copy.entries) {
-        const count = shard.get(key) === entry ? this.#countOf(entry) : undefined
+    for (const shard of shards) {
+      for (const [key, entry] of ownership.isOwner(shard.id) ? shard.copy.entries : []) {
+        const count = position++ % step === 0 && shard.get(key) === entry ? this.#countOf(entry) : undefined
         if (count === undefined) continue
         const victims = byPrefix.get(prefixOf(key)) ?? []
         byPrefix.set(prefixOf(key), victims)

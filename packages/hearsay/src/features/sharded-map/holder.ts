@@ -158,7 +158,10 @@ export class Holder extends BaseRing<ShardedMapEvents> {
 
   /** Keys on a disk need no other member. They are reported only if one is waiting for them. */
   override conclude(keys: readonly string[]): UnconfirmedState[] {
-    const state = { ...this.reportKeys(keys), isOnDisk: this.#disk === 'open' }
+    const state = {
+      ...this.reportKeys(keys, keys.length < MAX_REPORTED_KEYS ? '' : ' or more'),
+      isOnDisk: this.#disk === 'open',
+    }
     return keys.length === 0 || (state.isOnDisk && state.reason === 'no-peer') ? [] : [state]
   }
 
@@ -166,6 +169,8 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     const busy = this.options.storage?.directory.busy
     if (this.#disk === 'opening' && this.context.ownership.hasJoined)
       return 'it has not opened its copy on the disk yet'
+    const failed = this.#replication.change.participants.find(({ link }) => link.hasDiskFailed)
+    if (failed !== undefined) return `the disk of ${failed.link.name} is full or broken: repair it, or stop that member`
     if (!this.#replication.isWaitingForDisks) return super.describeWait()
     return busy ? `a process that is not a member is using ${busy}` : 'it waits for the members that stopped last'
   }

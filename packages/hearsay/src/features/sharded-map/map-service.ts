@@ -33,8 +33,6 @@ import {
 /** A page ends with the shard in which it reaches this number of keys. */
 const PAGE_KEYS = 1000
 const SHARDS_PER_TURN = 1024
-/** In a full map, a limiter's bans may exceed `maxBytes` by this share. */
-const BAN_RESERVE = 0.25
 /** A longer value is not a number, and is not decoded to find that out. */
 const MAX_NUMBER_BYTES = 1024
 const NO = Uint8Array.of(0)
@@ -187,7 +185,8 @@ export class MapService {
   ): Uint8Array {
     const writer = writerFor()
     if (!isLazyBatch) this.#evictFor(key, shard, operations)
-    if (shard.get(key)?.isTombstone !== false && operations.some(startsCount)) this.#countEviction.makeRoom(shard, key)
+    const isNewCount = shard.get(key)?.isTombstone !== false && operations.some(startsCount)
+    const noRoom = isNewCount ? this.#countEviction.makeRoom(shard, key, !isLazyBatch) : undefined
     const now = this.#now
     const found = shard.get(key)
     const stored = found?.isTombstone === true && found.expiresAt <= now ? undefined : found // the sweep removes it
@@ -199,9 +198,10 @@ export class MapService {
       if (writer.length > MAX_RESULT_BYTES / 2) break
       try {
         const { type } = operation
+        if (noRoom !== undefined && startsCount(operation) && !isLazy(operation)) throw noRoom
         const outcome =
           type === OPERATIONS.count
-            ? this.#count(key, shard, operation, entry, stamp, now)
+            ? this.#count(key, operation, entry, stamp, now)
             : this.#apply(operation, entry, stamp, now)
         if (writer.length + outcome.response.length > MAX_RESULT_BYTES - 8) break
         if ('entry' in outcome) {
@@ -376,14 +376,7 @@ export class MapService {
     return current !== undefined && (condition === CONDITIONS.present || condition === current.version)
   }
 
-  #count(
-    key: string,
-    shard: LocalShard,
-    operation: Operation,
-    stored: Entry | undefined,
-    dot: Dot,
-    now: number,
-  ): Outcome {
+  #count(key: string, operation: Operation, stored: Entry | undefined, dot: Dot, now: number): Outcome {
     const { lateAt = Infinity, deadline = Infinity } = operation
     const { time } = this.#shards
     const leftMs = time > lateAt ? (deadline - time) / 1000 : Infinity
@@ -400,10 +393,7 @@ export class MapService {
     const response = encodeTotal(true, time, operation.condition === COUNTS.reset ? before : after, now)
     if (after === before) return { response }
     if (after === undefined) return { response, entry: this.#holder.tombstone(dot) }
-    const entry = this.#entryOf(after, dot)
-    const refusal = isReplacement && !before ? checkRoom(this.#holder, shard, key, entry, BAN_RESERVE) : undefined
-    if (refusal !== undefined) throw refusal
-    return { response, entry }
+    return { response, entry: this.#entryOf(after, dot) }
   }
 
   #countOf(entry: Entry | undefined, now: number): Count | undefined {
@@ -437,7 +427,9 @@ export function mergeSessions(codec: Codec<unknown>, ...values: Uint8Array[]): U
 }
 
 function startsCount({ type, condition }: Operation): boolean {
-  return type === OPERATIONS.count && (condition === COUNTS.add || condition === COUNTS.block)
+  return (
+    type === OPERATIONS.count && (condition === COUNTS.add || condition === COUNTS.block || condition === COUNTS.set)
+  )
 }
 
 function isEvictable(type: number): boolean {

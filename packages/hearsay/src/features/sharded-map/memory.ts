@@ -13,14 +13,12 @@ const CROWDED_SHARE = 7 / 8
 /**
  * Returns the error for a write that has no room: `ERR_TOO_LARGE`, `ERR_STORE_FULL` or `ERR_BUSY`. An entry that can be evicted
  * needs no room, because the holders make that afterward.
- * @param excess - By what share the write may exceed `maxBytes`.
  */
 export function checkRoom(
   holder: Holder,
   shard: LocalShard,
   key: string,
   entry: Entry | undefined,
-  excess = 0,
 ): HearsayError | undefined {
   const { shards, context, options } = holder
   const { subject } = context.settings
@@ -35,8 +33,8 @@ export function checkRoom(
   if (shard.bytes + growth > MAX_SHARD_BYTES)
     return new HearsayError('ERR_TOO_LARGE', `the keys in one shard of ${subject} may have only 7 MiB together`)
   const others = isEvictable ? 0 : shards.local.bytes + shards.pending.bytes
-  const isFull = others + withIndex(shard.bytes, growth) > maxBytes * (1 + excess)
-  const full = isFull ? context.node : isEvictable || excess > 0 ? undefined : shard.backups.find((link) => link.isFull)
+  const isFull = others + withIndex(shard.bytes, growth) > maxBytes
+  const full = isFull ? context.node : isEvictable ? undefined : shard.backups.find((link) => link.isFull)
   if (full === undefined) return undefined
   return new HearsayError('ERR_STORE_FULL', `${subject} has reached maxBytes on ${full.name}: ${FULL_ADVICE}`)
 }

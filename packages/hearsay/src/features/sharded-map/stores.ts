@@ -1,5 +1,14 @@
 /** Helpers for the stores of sessions, rate limits and caches. */
-import { badOption, checkOptions, hasLoneSurrogate, HearsayError, numbers, type Rule, toHex } from 'hearsay-common'
+import {
+  BoundedMap,
+  badOption,
+  checkOptions,
+  hasLoneSurrogate,
+  HearsayError,
+  numbers,
+  type Rule,
+  toHex,
+} from 'hearsay-common'
 import { sha256 } from '../../core/sha256.ts'
 import { DEFAULT_TIMEOUT_MS } from '../ring/index.ts'
 import type { ShardedMap } from './api.ts'
@@ -16,6 +25,7 @@ export const HASHED = 'sha256:'
 
 /** A prefix and a key of these lengths, in UTF-16 code units, always fit in a map's key together. */
 const MAX_LENGTH = { prefix: 100, key: 230 } as const
+const MAX_CHILDREN = 64
 /** How many keys {@link forEachKey} works on at once. */
 const BATCH = 100
 /** Holds the kind of store that uses a map. The CommonJS and the ESM build share this symbol. */
@@ -27,7 +37,7 @@ export interface LimiterOptions {
   readonly prefix?: string | undefined
   /**
    * How long a request waits for a key's owner that does not answer, in milliseconds, before this process counts by itself.
-   * While a deploy moves the key, it waits for up to a second. Default: 150.
+   * While a deploy moves the key, it waits for up to a second, and in a process that has just started for up to 8. Default: 150.
    *
    * With 0, no request waits. Each process then sends its counts every 250 ms, so a client can exceed its limit by what it sends
    * to the other processes before they hear of its total. Use that for a general limit, and not for logins. Reading a count
@@ -129,6 +139,8 @@ export class Limiter {
   readonly #map: StoreMap
   readonly #start: string
   readonly #limits: CountLimits
+  readonly #children = new BoundedMap<string, Limiter>(MAX_CHILDREN)
+  readonly #create: (name: string) => Limiter
 
   /** @throws {HearsayError} `ERR_BAD_OPTION` */
   constructor(
@@ -140,9 +152,16 @@ export class Limiter {
     const rules = { prefix: 'string', timeoutMs: numbers(0, MAX_TIMEOUT_MS) } as const
     const { prefix = defaultPrefix, timeoutMs } = checkOptions(options, rules)
     this.prefix = prefix
+    this.#create = (name) => new Limiter(this.#map.current ?? map, { timeoutMs, prefix: `${prefix} ${name}` })
     this.#map = new StoreMap(map, 'rate limiter', undefined, onMap)
     this.#start = prefix === '' ? '' : fitPrefix(prefix) + SEPARATOR
     this.#limits = { silenceMs: timeoutMs ?? SLOW_MS, writeMs: timeoutMs ? Math.max(timeoutMs, MOVING_MS) : undefined }
+  }
+
+  /** Returns a limiter with the same options and counts of its own, such as that of one route. */
+  child(name: string): Limiter {
+    if (!this.#children.has(name)) this.#children.set(name, this.#create(name))
+    return this.#children.get(name) as Limiter
   }
 
   add(key: unknown, amount: number, windowMs: number, penalty?: Penalty): Promise<Sum> {
