@@ -34,7 +34,7 @@ export class CountEviction {
   }
 
   /**
-   * Call it on a key's owner, before the key gets its first count. Returns an error if it has found nothing to evict.
+   * Call it on a key's owner, before the key gets its first count. Returns an error if the key should not get one.
    * @param sparesBans - Set if the caller would rather fail than end a ban.
    */
   makeRoom(shard: LocalShard, key: string, sparesBans: boolean): HearsayError | undefined {
@@ -46,6 +46,7 @@ export class CountEviction {
     while (this.#victims.length > 0 && !this.#isCurrent(this.#victims.at(-1) as Victim)) this.#victims.pop()
     if (!isCrowded && this.#victims.length === 0) this.#victims = this.#lowestIn(shards.local, shards.local.keys)
     const victims = isCrowded ? this.#lowestIn([shard], shard.copy.size) : this.#victims
+    if (victims.length === 0) return undefined // a few counts may exceed the limit
     // Freeing twice the need lets a map shrink that a failover has overfilled.
     for (let bytes = isCrowded ? Infinity : 2 * sizeOf(key, NEW_COUNT); bytes > 0 && victims.length > 0; ) {
       const victim = victims.pop() as Victim
@@ -69,9 +70,10 @@ export class CountEviction {
     const byPrefix = new Map<string, Victim[]>()
     let largest: Victim[] = []
     for (const shard of shards) {
-      for (const [key, entry] of ownership.isOwner(shard.id) ? shard.copy.entries : []) {
-        const count = position++ % step === 0 && shard.get(key) === entry ? this.#countOf(entry) : undefined
-        if (count === undefined) continue
+      for (const key of ownership.isOwner(shard.id) ? shard.keys() : []) {
+        const entry = position++ % step === 0 ? shard.get(key) : undefined
+        const count = entry && this.#countOf(entry)
+        if (entry === undefined || count === undefined) continue
         const victims = byPrefix.get(prefixOf(key)) ?? []
         byPrefix.set(prefixOf(key), victims)
         if (victims.push({ shard: shard.id, key, entry, count }) > largest.length) largest = victims

@@ -7,7 +7,7 @@ import type { OnCommit, Shard, ShardTable } from './shard-table.ts'
 import type { View, ViewMember } from './view.ts'
 
 /** A member's copy of a shard, as the map sees it. */
-export interface LocalShard extends Pick<Shard, 'id' | 'bytes' | 'get' | 'hasPending' | 'afterPending'> {
+export interface LocalShard extends Pick<Shard, 'id' | 'bytes' | 'get' | 'keys' | 'hasPending' | 'afterPending'> {
   readonly copy: Readonly<Pick<Shard['copy'], 'entries' | 'size' | 'tombstones' | 'nextExpiry'>>
   /** On the owner: the other members that have a copy. */
   readonly backups: readonly Readonly<Pick<Link, 'name' | 'isFull' | 'hasDiskFailed' | 'backlog' | 'isClosed'>>[]

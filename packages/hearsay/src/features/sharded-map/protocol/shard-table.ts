@@ -94,6 +94,13 @@ export class Shard {
     return write === undefined ? this.copy.get(key) : write.change.entries.find(([written]) => written === key)?.[1]
   }
 
+  /** Lists the keys of the copy, and those that pending writes add. */
+  *keys(): Generator<string> {
+    for (const [key] of this.copy.entries) yield key
+    for (const { change } of this.pending ?? [])
+      for (const [key, entry] of change.entries) if (!this.copy.get(key) && this.get(key) === entry) yield key
+  }
+
   /** Returns the last pending write of a key, or of a client's slot. */
   lastWrite(of: string | number): Write | undefined {
     return this.#lastWrites?.get(of)
