@@ -32,6 +32,8 @@ export class AgentServers {
   readonly consul: ConsulApi
   /** The TLS handling for the HTTPS port, or undefined if HTTPS is disabled. */
   readonly tls: Https | undefined
+  /** Set while the agent must not use its data directory yet. The API then serves only {@link WAITING_ROUTES}. */
+  isWaiting = false
   readonly #options: AgentOptions
   readonly #api: HttpServer | undefined
   readonly #https: HttpServer | undefined
@@ -59,6 +61,7 @@ export class AgentServers {
     }
     const serveMonitor: Intercept = (request, response) => serveMonitorRoute(target, request, response)
     const intercept: Intercept = (request, response) =>
+      (this.isWaiting && !WAITING_ROUTES.test(request.url ?? '') && Boolean(response.writeHead(503).end(WAITING))) ||
       (options.ui !== false && servePage(request, response)) ||
       this.consul.http.serve(request, response) ||
       (isLocalRequest(request) && serveMonitor(request, response))
@@ -154,4 +157,6 @@ export class AgentServers {
 }
 
 const RETRY_MS = 1000
+const WAITING_ROUTES = /^\/v1\/hearsay\/(bootstrap|join|doctor|members|info|status|health\/live)(\?|$)/
+const WAITING = 'the agent has not joined its cluster yet: see "hearsay doctor"\n'
 const UNGUARDED = 'has no authentication: anyone who can reach it controls this agent and can read the cluster key'

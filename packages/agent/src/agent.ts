@@ -147,20 +147,27 @@ export class Agent implements AsyncDisposable {
     this.#addConsulRoutes(this.#servers.consul)
     this.#kv = new AgentKv(node, this.#stores, this.strongStore, this.#servers.consul, options.kvIgnoreConsistent)
     void this.#closeWithNode()
-    node.on('warning', (warning) => this.#stopIfViolated(warning))
-    wan?.on('warning', (warning) => this.#stopIfViolated(warning))
+    node.on('warning', (warning) => this.#stopIfFailed(warning))
+    wan?.on('warning', (warning) => this.#stopIfFailed(warning))
   }
 
-  /** @internal */
-  async start(): Promise<void> {
+  /** @internal @param claiming - Resolves when the data directory is known to belong to this cluster. */
+  async start(claiming?: Promise<void>): Promise<void> {
+    const disk = diskOf(this.node)
+    if (claiming !== undefined) {
+      claiming.catch(() => {}) // it is awaited below
+      this.#servers.isWaiting = true
+      await this.#servers.listen(disk) // so that an operator can run `hearsay bootstrap`
+      await claiming
+    }
     this.#handlers.start()
     await this.#services.start() // first, so that the node announces its services with its first message
     this.#strongCatalog?.start()
     await this.#stores.openAtStartup((warning) => this.#warn(warning))
     this.#kv.start()
     invitationsOf(this.node).start()
-    const disk = diskOf(this.node)
-    await this.#servers.listen(disk)
+    if (claiming === undefined) await this.#servers.listen(disk)
+    this.#servers.isWaiting = false
     await this.#dns.listen()
     await disk.attempt('the data directory', this.#options.dataDir ?? '', () => this.#acquireLock())
   }
@@ -448,9 +455,9 @@ export class Agent implements AsyncDisposable {
     return result
   }
 
-  /** Fails if a node has stopped because of a bug, so that the service manager restarts the agent. */
-  #stopIfViolated({ code, cause }: NodeWarning): void {
-    if (code !== 'ERR_INVARIANT') return
+  /** Fails if a node has stopped because of a bug or a changed address, so that the service manager restarts the agent. */
+  #stopIfFailed({ code, cause }: NodeWarning): void {
+    if (code !== 'ERR_INVARIANT' && (code !== 'ERR_NO_ADVERTISE' || cause === undefined)) return
     this.failure = cause as HearsayError
     void this.close()
   }
@@ -572,11 +579,9 @@ async function startAgent(options: AgentOptions, plugins: AnyPlugin[], lock: Dat
   try {
     // Otherwise there is no await, so that the node's first message announces the services.
     const claiming = (node as { claimFolder?(): Promise<void> | undefined }).claimFolder?.()
-    if (claiming !== undefined) {
+    if (claiming !== undefined)
       log.info({ dataDir }, 'waiting to join, because the data directory was written with other seeds, keys or label')
-      await unlessAborted(claiming, options.signal)
-    }
-    await agent.start()
+    await agent.start(claiming && unlessAborted(claiming, options.signal))
     await lanName.onStarted?.(node, node.address, log)
     if (wan !== undefined) await wanName.onStarted?.(node, wan.address, log)
   } catch (error) {

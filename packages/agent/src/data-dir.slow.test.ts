@@ -2,9 +2,9 @@ import { execSync } from 'node:child_process'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { HearsayError } from 'hearsay'
 import { beforeEach, describe, expect, it } from 'vitest'
+import { freePorts } from '../../../test/support/free-ports.ts'
 import { waitUntil } from '../../../test/support/wait-until.ts'
 import { LmdbStorage } from '../../hearsay/src/platform/storage/lmdb-storage.ts'
 import { type AgentOptions, createAgent } from './agent.ts'
@@ -63,8 +63,8 @@ describe('an agent refuses its data directory, and changes nothing in it,', () =
   // regression: moved-host-overwrites-other-clusters-kv
   it('if another cluster wrote it, until the command in the message has adopted it', async () => {
     await using production = await start({ name: 'production', dataDir: undefined, key: new Uint8Array(32) })
-    await sleep(1100) // the two clusters run at the same time
-    await expectData()
+    await (await start({ key: new Uint8Array(32).fill(1) })).close()
+    rmSync(join(dataDir, '.keyring'), { force: true })
     const notes = await production.store('notes')
     const moved = { key: new Uint8Array(32), join: production.node.address }
     const { code, message } = (await start(moved).catch((error: unknown) => error)) as HearsayError
@@ -102,26 +102,26 @@ describe('an agent refuses its data directory, and changes nothing in it,', () =
 })
 
 it('an agent that waits to learn whether its data belongs to its new cluster can be stopped', async () => {
-  await expect(start({ join: '127.0.0.1:1', signal: AbortSignal.timeout(500) })).rejects.toMatchObject({
+  await expect(start({ join: '127.0.0.1:1', label: 'new', signal: AbortSignal.timeout(500) })).rejects.toMatchObject({
     code: 'ERR_ABORTED',
   })
 })
 
-it('an agent keeps its data if the hosts get a new key one by one', async () => {
-  const seed = await start({ name: 'seed', dataDir: undefined, key: new Uint8Array(32) })
-  const bind = seed.node.address
-  const options = { dataDir: join(dataDir, '.other'), join: bind }
-  const first = await start({ ...options, key: new Uint8Array(32) })
-  await first.node.ready()
-  await seed.close()
-  await sleep(1100)
-  const key = new Uint8Array(32).fill(1)
-  await using renewed = await start({ name: 'seed', dataDir: undefined, bind, key })
-  renewed.node.bootstrap()
-  await sleep(1100) // the two clusters run at the same time
-  await first.close()
-  await using second = await start({ ...options, key })
-  expect(second.node.members()).toHaveLength(2)
+// regression: agent-with-new-seeds-cannot-be-bootstrapped
+it('an agent whose seeds have all been replaced can be bootstrapped, and serves no data before that', async () => {
+  await (await start({ join: '127.0.0.1:1' })).close()
+  const http = `127.0.0.1:${(await freePorts(1))[0]}`
+  const starting = start({ join: '127.0.0.1:2', http, insecureHttp: true })
+  const statusOf = (path: string, init?: RequestInit): Promise<number> =>
+    fetch(`http://${http}/v1/${path}`, init).then(
+      ({ status }) => status,
+      () => 0,
+    )
+  await waitUntil('it listens', async () => (await statusOf('kv/k')) === 503, { timeoutMs: 20_000 })
+  const post = { method: 'POST', body: '{}', headers: { 'content-type': 'application/json' } }
+  expect(await statusOf('hearsay/bootstrap', post)).toBe(200)
+  await using agent = await starting
+  expect((await agent.store('notes')).get('greeting')?.text).toBe('hello')
 })
 
 // regression: wrong-datacenter-restarts-in-a-loop

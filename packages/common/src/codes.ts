@@ -336,7 +336,8 @@ export interface Codes {
    */
   ERR_NOT_PLAIN: 'HearsayError'
   /**
-   * The node cannot choose an address to advertise, or other members cannot reach the one that it has.
+   * The node cannot choose an address to advertise, or other members cannot reach the one that it has. If its
+   * machine has got another address, the node stops, and needs a restart.
    * Remedy: Set `advertise` or `bind` to the address at which other members reach this node.
    */
   ERR_NO_ADVERTISE: 'HearsayError' | 'warning'
@@ -364,7 +365,7 @@ export interface Codes {
   ERR_NO_ROUTE: 'http'
   /**
    * The node has not joined a cluster, because no seed answers or accepts it, or it cannot join the other processes of
-   * its data directory.
+   * its data directory. Or it has started a cluster without a seed that is still silent.
    * Remedy: Check that a seed is reachable, with the same key and label. If no cluster is running, call
    * `node.bootstrap()` or run `hearsay bootstrap` on one node.
    */

@@ -5,13 +5,14 @@ import { afterAll, beforeEach, describe, expect, it } from 'vitest'
 import type { NodeOptions } from '../../../packages/hearsay/src/index.ts'
 import { TestProcess } from '../../support/child-process.ts'
 import { networkNamespacePrefix } from '../../support/network-namespace.ts'
+import { runOnPrivateMachine } from '../../support/private-machine.ts'
 import { builtScript } from '../../support/project.ts'
 import { forbiddenSkip } from '../../support/skips.ts'
 import { waitUntil } from '../../support/wait-until.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'hearsay-startup-'))
 writeFileSync(join(folder, 'resolv.conf'), 'nameserver 127.0.0.1\noptions timeout:30\n')
-writeFileSync(join(folder, 'hosts'), '127.0.0.1 seed.test\n10.8.0.7 backend.test\n')
+writeFileSync(join(folder, 'hosts'), '127.0.0.1 seed.test\n10.8.0.7 backend.test\n127.0.1.1 debian.test\n')
 afterAll(() => rmSync(folder, { recursive: true }))
 
 beforeEach((context) => {
@@ -77,6 +78,18 @@ describe.concurrent('a node that binds to a wildcard address', () => {
   it('recognizes itself as a seed by another of its addresses', async () => {
     expect(await run(UPLINK, { bind: '0.0.0.0', join: '127.0.0.1' }, 2)).toContain('ready with 1')
   })
+})
+
+// regression: seed-named-by-its-debian-host-name-never-starts
+it('recognizes itself as a seed by a host name that its machine maps to loopback', async () => {
+  expect(await run(UPLINK, { bind: '10.9.0.2', join: 'debian.test' }, 2)).toContain('ready with 1')
+})
+
+// regression: dead-address-stays-in-dns-after-an-address-change
+it('stops an agent whose machine gets another address, so that it restarts with that one', async () => {
+  const command = [process.execPath, builtScript('test/e2e/startup/address-process.js')]
+  const { stdout } = await runOnPrivateMachine({ addresses: ['10.9.0.2', '10.8.0.2'] }, command, { timeoutMs: 40_000 })
+  expect(stdout).toContain('has changed from 10.9.0.2 to 10.9.0.33')
 })
 
 describe.concurrent('a node that binds to loopback', () => {

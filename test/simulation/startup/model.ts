@@ -1,13 +1,26 @@
-/** Runs up to five start-up state machines in a model of the network and of membership. See node/startup/README.md. */
+/** Runs up to six start-up state machines in a model of the network and of membership. See node/startup/README.md. */
 import { Rng, randomInt } from 'hearsay-common'
-import { graceOf, Startup, type StartupEnv } from '../../../packages/hearsay/src/node/startup/protocol/startup.ts'
+import { graceOf, type StartupEnv } from '../../../packages/hearsay/src/node/startup/protocol/env.ts'
+import { Startup } from '../../../packages/hearsay/src/node/startup/protocol/startup.ts'
 
 const SWIM = { pauseToleranceMs: 4000, probeIntervalMs: 1000 }
-const LAYOUTS = ['one seed', 'several seeds', 'none on the first', 'all others', 'the next one'] as const
-/** The faults, each of which ends within the pause tolerance, apart from the stranger. */
+const LAYOUTS = [
+  'one seed',
+  'several seeds',
+  'none on the first',
+  'all others',
+  'the next one',
+  'two machines',
+] as const
+/** The faults, of which all but the stranger end within the pause tolerance, or on two machines within 30 seconds. */
 export const FAULTS = ['none', 'pause', 'outage', 'slow lookups', 'stranger'] as const
 const STRANGER = '10.0.9.9:1'
-const READY_WITHIN_MS = 60_000
+const READY_WITHIN_MS = { together: 60_000, alone: 40_000 }
+/** The failure detector suspects all silent members of a small cluster within this time. */
+const SUSPICION_MS = 3700
+const MAX_FAULT_MS = 29_999
+
+const machineOf = (address: string): string => address.slice(0, -2)
 
 /** The result of one random sequence. */
 export interface Outcome {
@@ -40,7 +53,7 @@ export function runModel(seed: number, graceMs: number = graceOf(SWIM)): Outcome
 class Model {
   readonly #random: () => number
   readonly #graceMs: number
-  readonly #addresses: string[]
+  #addresses: string[]
   readonly #layout: (typeof LAYOUTS)[number]
   readonly #seedCount: number
   readonly #processes = new Map<string, Process>()
@@ -55,13 +68,22 @@ class Model {
     const rng = new Rng(seed)
     this.#random = () => rng.next()
     this.#graceMs = graceMs
-    this.#addresses = Array.from({ length: 2 + this.#int(4) }, (_, i) => `10.0.0.${i}:1`)
     this.#layout = this.#pick(LAYOUTS)
+    this.#addresses =
+      this.#layout === 'two machines'
+        ? [0, 1].flatMap((machine) => Array.from({ length: 1 + this.#int(3) }, (_, i) => `10.0.0.${machine}:${i + 1}`))
+        : Array.from({ length: 2 + this.#int(4) }, (_, i) => `10.0.0.${i}:1`)
     this.#seedCount = 2 + this.#int(this.#addresses.length - 1)
-    this.#fault = { kind: this.#pick(FAULTS), victim: this.#pick(this.#addresses), from: Infinity, to: Infinity }
+    this.#fault = {
+      kind: this.#pick(FAULTS),
+      victim: machineOf(this.#pick(this.#addresses)),
+      from: Infinity,
+      to: Infinity,
+    }
   }
 
   run(): Outcome {
+    const { kind } = this.#fault
     const isFaultInColdStart = this.#int(3) === 0
     if (isFaultInColdStart) this.#placeFault(8000)
     for (const address of this.#addresses) this.#at(this.#int(this.#pick([10, 8000])), () => this.#start(address, []))
@@ -76,19 +98,41 @@ class Model {
       this.#at(downMs + this.#int(this.#pick([10, 3000])), () => this.#start(address, former))
     }
     this.#settle()
+    if (this.#layout === 'two machines' && this.#violation === undefined) this.#restartAlone(hasSnapshot)
     const context = `${this.#layout}, ${this.#addresses.length} nodes, ${JSON.stringify(this.#fault)}`
     const violation = this.#violation && `${this.#violation} (${context})`
-    return { fault: this.#fault.kind, clustersStarted: this.#clustersStarted, violation }
+    return { fault: kind, clustersStarted: this.#clustersStarted, violation }
+  }
+
+  /** One machine dies, and all workers of the other restart. */
+  #restartAlone(hasSnapshot: boolean): void {
+    const all = this.#addresses
+    for (const address of all) this.#stop(address, true)
+    Object.assign(this.#fault, { kind: 'outage', from: this.#now, to: Infinity })
+    this.#addresses = all.filter((address) => machineOf(address) !== this.#fault.victim)
+    for (const address of this.#addresses)
+      this.#start(address, hasSnapshot ? all.filter((other) => other !== address) : [])
+    this.#settle(READY_WITHIN_MS.alone)
   }
 
   #placeFault(withinMs: number): void {
+    const maxMs = this.#layout === 'two machines' ? MAX_FAULT_MS : SWIM.pauseToleranceMs
     this.#fault.from = this.#now + this.#int(withinMs)
-    this.#fault.to = this.#fault.from + this.#pick([SWIM.pauseToleranceMs, this.#int(SWIM.pauseToleranceMs)])
+    this.#fault.to = this.#fault.from + this.#pick([maxMs, this.#int(maxMs)])
+    this.#at(this.#fault.from + SUSPICION_MS + 1 - this.#now, () => {
+      for (const process of this.#processes.values())
+        if ([...process.members].some((other) => this.#suspects(process, other)))
+          this.#on(process, 0, () => process.startup.onMemberLost())
+    })
+  }
+
+  #suspects(process: Process, address: string): boolean {
+    return this.#now >= this.#fault.from + SUSPICION_MS && this.#outageMs(process.address, address) > 0
   }
 
   /** Runs until all nodes are ready in one cluster. */
-  #settle(): void {
-    const deadline = this.#now + READY_WITHIN_MS
+  #settle(withinMs = READY_WITHIN_MS.together): void {
+    const deadline = this.#now + withinMs
     const isDone = (address: string): boolean => {
       const process = this.#processes.get(address)
       return process?.startup.state === 'ready' && process.members.size === this.#addresses.length - 1
@@ -108,7 +152,7 @@ class Model {
       self: address,
       seeds: seeds.map((text) => ({ text, isAnnounced: false, listsSelf: false })),
       former: new Map(former.map((other) => [other, other])),
-      hasMoved: false,
+      hasQuorum: false,
       graceMs: this.#graceMs,
       swim: SWIM,
     }
@@ -125,6 +169,7 @@ class Model {
       'none on the first': address === all[0] ? [] : all.slice(0, 1),
       'all others': all.filter((other) => other !== address),
       'the next one': [all[(all.indexOf(address) + 1) % all.length] as string],
+      'two machines': ['10.0.0.0:1', '10.0.0.1:1'],
     }[this.#layout]
     return this.#fault.kind === 'stranger' && seeds.length > 0 ? [...seeds, STRANGER] : seeds
   }
@@ -135,16 +180,17 @@ class Model {
     this.#processes.delete(address)
     for (const other of this.#processes.values())
       this.#on(other, 1, () => {
-        if (isCrash) return other.startup.onConnectionLost(address)
+        if (isCrash) return other.startup.seeds.onConnectionLost(address)
         other.members.delete(address)
         other.startup.onMemberLost(address)
-        other.startup.onMemberLeft(address, address)
+        other.startup.seeds.onMemberLeft(address, address)
       })
   }
 
   #envOf(process: Process, seeds: readonly string[]): StartupEnv {
     const fault = this.#fault
-    const isVictim = (kind: Outcome['fault']): boolean => fault.kind === kind && fault.victim === process.address
+    const isVictim = (kind: Outcome['fault']): boolean =>
+      fault.kind === kind && fault.victim === machineOf(process.address)
     const pausedMs = (): number => (isVictim('pause') ? Math.max(0, Math.min(this.#now, fault.to) - fault.from) : 0)
     const now = (): number => this.#now - pausedMs()
     return {
@@ -158,20 +204,20 @@ class Model {
         return () => cancel()
       },
       liveCount: () => process.members.size + 1,
-      machines: () => process.members.size + 1,
-      isAlive: (address) => process.members.has(address),
+      machines: () => new Set([process.address, ...process.members].map(machineOf)).size,
+      isAlive: (address) => process.members.has(address) && !this.#suspects(process, address),
       lookUp: (seed, purpose) =>
         this.#on(process, isVictim('slow lookups') ? this.#faultLeftMs : 0, () => {
           const addresses = seeds.slice(seed, seed + 1)
-          process.startup.onAddresses(addresses, purpose)
-          process.startup.onLookup(seed, { addresses, failures: [] })
+          process.startup.seeds.onAddresses(addresses, purpose)
+          process.startup.seeds.onLookup(seed, { addresses, failures: [] })
         }),
       join: (address) => {
         const startedAt = now()
         this.#exchange(process, address, (isAnswered) => {
           if (isAnswered) process.startup.onJoined()
           const failure = { status: address === STRANGER ? 'foreign' : 'absent', reason: 'no member' } as const
-          process.startup.onOutcome({ address, ...(isAnswered ? { status: 'member' } : failure) }, startedAt)
+          process.startup.seeds.onOutcome({ address, ...(isAnswered ? { status: 'member' } : failure) }, startedAt)
         })
       },
       rejoin: (address) => this.#exchange(process, address),
@@ -180,7 +226,11 @@ class Model {
       probe: (address) => {
         const startedAt = now()
         if (this.#outageMs(process.address, address) > 0 || !this.#processes.has(address)) return
-        this.#exchange(process, address, (isAnswered) => isAnswered && process.startup.onAnswer(address, startedAt))
+        this.#exchange(
+          process,
+          address,
+          (isAnswered) => isAnswered && process.startup.seeds.onAnswer(address, startedAt),
+        )
       },
       invite() {},
       onSeedsTried() {},
@@ -253,13 +303,16 @@ class Model {
 
   #outageMs(a: string, b: string): number {
     const { kind, victim } = this.#fault
-    return kind === 'outage' && (victim === a || victim === b) ? this.#faultLeftMs : 0
+    // A machine that is frozen with all of its workers refuses no connection.
+    const isSilent = kind === 'outage' || (kind === 'pause' && this.#layout === 'two machines')
+    return isSilent && (victim === machineOf(a)) !== (victim === machineOf(b)) ? this.#faultLeftMs : 0
   }
 
   /** Runs an action in a process, once that is no longer paused. Returns a function that cancels it. */
   #on(process: Process, delayMs: number, action: () => unknown): () => void {
     const run = (): void => {
-      const pausedMs = this.#fault.kind === 'pause' && this.#fault.victim === process.address ? this.#faultLeftMs : 0
+      const pausedMs =
+        this.#fault.kind === 'pause' && this.#fault.victim === machineOf(process.address) ? this.#faultLeftMs : 0
       if (pausedMs > 0) event = this.#at(pausedMs, run)
       else if (process.isRunning) {
         action()

@@ -56,17 +56,10 @@ const hasListedNamesake: Excuse = ({ processes, timeline }, process, { at }) =>
   )
 
 /** Returns whether a process has ended at or after `since`, and that looked like a partition to some member. */
-function endedInSilence(
-  { timeline, processes }: Pick<History, 'timeline' | 'processes'>,
-  process: Process,
-  since: number,
-): boolean {
+function endedInSilence({ timeline }: Pick<History, 'timeline'>, process: Process, since: number): boolean {
   const { end } = process
   if (end === undefined || end.at < since - MINUTE) return false // detection can take up to that minute
   if (end.how === 'power cut') return true
-  // A firewall can refuse connections too, so only a new process at the address proves a crash.
-  const isRestarted = processes.some(({ address, startedAt }) => address === process.address && startedAt >= end.at)
-  if (end.how === 'crash' && !isRestarted) return true
   return timeline.around(process, since, end.at + MINUTE, ['partition', 'pause', 'heavy loss']).length > 0
 }
 
@@ -111,9 +104,7 @@ const FINDINGS: Readonly<Record<string, Excuse>> = {
   // cluster that was replaced during an outage.
   ERR_CACHE_UNCONFIRMED: ({ live, processes, timeline }, process, { at, message }) =>
     process.view?.members.some(({ status }) => status === 'failed') === true ||
-    processes.some(
-      (other) => message.includes(other.name) && endedInSilence({ timeline, processes }, other, at - 5 * MINUTE),
-    ) ||
+    processes.some((other) => message.includes(other.name) && endedInSilence({ timeline }, other, at - 5 * MINUTE)) ||
     (live.every(({ settledAt = at }) => settledAt > process.startedAt) &&
       timeline.causes.some(({ kind, to }) => OUTAGES.includes(kind) && to >= at - 5 * MINUTE)),
   ERR_EXPECTED_TOO_LOW: hasGrown,

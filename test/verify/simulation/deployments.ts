@@ -1,5 +1,6 @@
 import { FAULTS, layoutOf, OPERATIONS } from '../../simulation/deployments/layout.ts'
 import { runLayout } from '../../simulation/deployments/run.ts'
+import { restartOneOfTwo } from '../../simulation/deployments/small-clusters.ts'
 import type { Check } from '../check.ts'
 import { reportTotals, seedCheck } from '../seed-check.ts'
 
@@ -10,7 +11,12 @@ export const check: Check = seedCheck({
   seeds: { small: 4, full: 200 },
   runSeed: (seed) => runLayout(layoutOf(seed)),
   worker: 'test/simulation/deployments/seed-worker.js',
-  summarize(report, outcomes) {
+  async summarize(report, outcomes) {
+    const pairs = Math.min(outcomes.length + 2, 60)
+    for (let seed = 1; seed <= pairs; seed++)
+      for (const violation of await restartOneOfTwo(seed))
+        report.expect(false, `two machines, seed ${seed}: ${violation}`)
+    report.figure('runs on two machines without a quorum', pairs)
     const applied = outcomes.flatMap((outcome) => outcome.applied)
     for (const step of [...OPERATIONS, ...FAULTS]) {
       const { length } = applied.filter((each) => each === step)

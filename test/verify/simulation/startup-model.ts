@@ -9,7 +9,8 @@ const PLANTED_GRACE_MS = 3500
 /** Explores the state machine of start-up. See packages/hearsay/src/node/startup/README.md. */
 export const check: Check = {
   name: 'startup-model',
-  title: 'with one fault within the pause tolerance, no two clusters start, and every node becomes ready',
+  title:
+    'with one fault within the pause tolerance, or within 30 s on two machines, no two clusters start, and every node becomes ready',
   async run(size, report, signal) {
     const counts = new Map(FAULTS.map((fault) => [fault, 0]))
     const violations: string[] = []

@@ -1,4 +1,5 @@
 /** Encoders and decoders for the wire formats, including memberlist's and Serf's. */
+export { verified, withChecksum } from './checksum.ts'
 export { crc32, setCrc32 } from './frame/crc32.ts'
 export { unpadPkcs7 } from './frame/pkcs7.ts'
 export { Addresses } from './memberlist/addresses.ts'

@@ -25,7 +25,7 @@ export interface UndeliverableEvent<M extends Message = Message> extends LayerEv
   /** Whether the connection was refused. A refusal means that the host is reachable but the process is not running. */
   readonly refused: boolean
   /**
-   * For a stream: `silent` if the peer's machine has neither accepted nor refused it, and `foreign` if the answer has come
+   * For a stream: `silent` if the peer has neither answered nor refused it, and `foreign` if the answer has come
    * from another cluster or another kind of program.
    */
   readonly cause?: 'silent' | 'foreign' | undefined

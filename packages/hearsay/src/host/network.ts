@@ -90,4 +90,6 @@ export interface SocketError {
   readonly message: string
   /** Whether the connection was refused: the machine is reachable, but nothing listens on the port. */
   readonly refused: boolean
+  /** Whether the peer has answered, but the TLS handshake has failed. */
+  readonly isUntrusted?: boolean
 }

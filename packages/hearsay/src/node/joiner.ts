@@ -111,7 +111,7 @@ export class Joiner {
         end(CLOSED)
       }
       const cancelTimeout = this.#host.schedule(timeoutMs, () =>
-        end({ reason: `no response within ${timeoutMs} ms`, refused: false }),
+        end({ reason: `no response within ${timeoutMs} ms`, refused: false, cause: 'silent' }),
       )
       signal?.addEventListener('abort', onAbort, { once: true })
       this.#pending.add(end)

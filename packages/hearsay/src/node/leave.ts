@@ -67,8 +67,8 @@ export interface Lifecycle {
   reportProblem?: (problem: string, error: unknown) => void
   /** Set during a shutdown. Returns how much longer a ring's handler may keep its key, in milliseconds. */
   handlerTimeMs?: () => number
-  /** Called when a violated invariant stops the node. */
-  onViolation?: (() => void) | undefined
+  /** Called when the node cannot go on, so that the process ends and is restarted. */
+  onFailure?: ((cause: string) => void) | undefined
   logger?: Logger | undefined
   /** The node's timers, which may run in virtual time. */
   timers?: Scheduler | undefined

@@ -60,7 +60,7 @@ export class Members {
     swim.on('health', ({ score }) => events.dispatch({ type: 'health', score }))
     swim.on('probed', ({ rttMs }) => this.#roundTrips.add(rttMs))
     swim.on('admission-restricted', () => {
-      const advice = 'unless there is a partition or a mass failure, find the sender that invents them'
+      const advice = this.#advise('a partition, or a sender that invents members')
       const message = `many members have never answered this node, so members now count only once they do: ${advice}`
       events.warn({ code: 'ERR_UNPROVEN_MEMBERS', message })
     })
@@ -166,12 +166,18 @@ export class Members {
     this.#events.warn({ code, message: `${message}: ${advice}`, peer: claimant })
   }
 
+  /** A crash loop looks like many faults of the network, and a cluster on loopback has no network. */
+  #advise(networkFaults: string): string {
+    const isLocal = this.all().every(({ address }) => /^(127\.|\[::1\])/.test(address))
+    return `look for a process that keeps crashing${isLocal ? ' or is overloaded' : `, ${networkFaults}`}`
+  }
+
   #onTransport({ member: { node: name }, transport, isUp }: TransportEvent): void {
     const member = this.#emitAbout(name, 'transport', { transport, isUp })
     if (member === undefined || isUp || this.#isRelayed(name)) return // a relayed member has a warning of its own
     const [blocked, working] =
       transport === 'datagram' ? ['datagrams (UDP)', 'streams (TCP)'] : ['streams (TCP)', 'datagrams (UDP)']
-    const message = `${blocked} do not reach ${name}, but ${working} do: check the firewalls and the packet loss in between`
+    const message = `${blocked} do not reach ${name}, but ${working} do: ${this.#advise('a firewall, or packet loss')}`
     this.#events.warn({ code: 'ERR_TRANSPORT_DOWN', message, peer: member.address })
   }
 

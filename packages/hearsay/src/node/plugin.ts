@@ -315,9 +315,10 @@ export interface PluginMembership {
    * Tells the node which members it knew before it restarted. The node tries to join them, besides its seeds, and
    * receives the user events that it has missed. Call this method during `setup`.
    * @param members - The `host:port` address of each member, by name.
-   * @param hasMoved - Whether the node has had other seeds since. It then tries them only instead of starting a cluster.
    */
-  setFormerMembers(members: ReadonlyMap<string, string>, hasMoved?: boolean): void
+  setFormerMembers(members: ReadonlyMap<string, string>): void
+  /** @internal Keeps the smaller side of a partition from starting a cluster. Call it during `setup`. */
+  requireQuorum(): void
   /** @internal Adds a source of addresses. It makes this node a seed only if it has no others. Call it during `setup`. */
   addSeeds(source: SeedSource): void
   /** @internal Delays the node's start-up. Call it during `setup`. The gate may call {@link addSeeds} until it is passed. */

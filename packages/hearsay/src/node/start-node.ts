@@ -196,10 +196,8 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
       instance: this.#instance,
       label,
       keyring: settings.isKeyPrivate === true ? undefined : this.#keyring,
-      seeds: () =>
-        this.#seeds.sources
-          .slice(0, settings.join.length)
-          .flatMap(({ text }) => (seedsNaming(name, this.address).includes(text) ? [] : text)),
+      seeds: () => this.#seeds.sources.slice(0, settings.join.length).map(({ text }) => text),
+      isSelf: (seed) => seedsNaming(name, this.address).includes(seed),
       wallClock: () => host.wallClock(),
       joined: () => this.#seeds.ready,
     })
@@ -485,7 +483,7 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
     cause.hasStoppedNode = true
     this.#violation = cause
     this.#layers.halt()
-    lifecycleOf(this).onViolation?.()
+    lifecycleOf(this).onFailure?.('violated invariant')
     void this.#host.stop() // closes the sockets before the transport can flush its queues
     const message = `node ${this.name} stops because of a bug: restart the process, and report this: ${cause.stack}`
     this.#events.warn({ code: 'ERR_INVARIANT', message, cause })
@@ -622,7 +620,8 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
         addressOf: (peer) => network.book.describe(peer),
         isSameHost: (a, b) => network.book.isSameHost(a, b),
         resolve: (host, port) => network.resolve(host, port),
-        setFormerMembers: (members, hasMoved = false) => void (this.#seeds.former = { members, hasMoved }),
+        setFormerMembers: (members) => void (this.#seeds.former = members),
+        requireQuorum: () => void (this.#seeds.hasQuorum = true),
         addSeeds: (source) => void this.#seeds.sources.push(source),
         setStartGate: (gate) => void (this.#seeds.gate = gate),
         exclude: (name, isExcluded) => this.#layers.run(() => this.#directory.exclude(name, isExcluded)),

@@ -1,9 +1,11 @@
+import { isIP } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { crc32 } from 'node:zlib'
-import { assertNotAborted, type NodeWarning, parseAddress } from 'hearsay-common'
+import { assertNotAborted, HearsayError, type NodeWarning, parseAddress } from 'hearsay-common'
 import { detached } from 'hearsay-common/io'
 import { setCrc32 } from '../codec/index.ts'
 import { setSha256 } from '../core/sha256.ts'
+import { lifecycleOf } from '../node/leave.ts'
 import type { AnyPlugin, Plugin } from '../node/plugin.ts'
 import { startNode } from '../node/start-node.ts'
 import type { HearsayNode } from '../assembly/plan-node.ts'
@@ -122,6 +124,7 @@ export async function openNode<const P extends readonly AnyPlugin[] = []>(
     plugins: [
       processWarnings(),
       loopbackWarning(),
+      ...(isLoopbackHost(advertise.host) ? [] : [addressGuard(advertise.host)]),
       ...(secret?.plugins ?? []),
       ...(isMarked ? [membersMarker(bind)] : []),
       ...plugins,
@@ -145,12 +148,43 @@ function loopbackWarning(): Plugin {
   }
 }
 
+/**
+ * Returns a plugin that stops the node if its machine has traded the advertised address for another. The node's own connections
+ * would otherwise keep it a member, although nothing answers at that address. A restart picks the new one.
+ */
+function addressGuard(advertised: string): Plugin {
+  const before = localHosts()
+  const isNew = (ip: string): boolean =>
+    !before.includes(ip) && isIP(ip) === isIP(advertised) && !/^(169\.254|fe80)/.test(ip)
+  return {
+    name: 'address-guard',
+    setup({ node, onEvent, warn }) {
+      onEvent(({ type }) => {
+        if ((type !== 'health' && type !== 'transport') || !before.includes(advertised)) return
+        const now = localHosts()
+        if (now.includes(advertised) || !now.some(isNew)) return
+        const message = `this machine's address has changed from ${advertised} to ${now.find(isNew)}, so the node stops: start it again`
+        warn({ code: 'ERR_NO_ADVERTISE', message, cause: new HearsayError('ERR_NO_ADVERTISE', message) })
+        const { onFailure = () => void node.close() } = lifecycleOf(node)
+        onFailure('changed address')
+      })
+      return {}
+    },
+  }
+}
+
+function localHosts(): string[] {
+  try {
+    return Object.values(networkInterfaces()).flatMap((addresses = []) => addresses.map(({ address }) => address))
+  } catch {
+    return [] // a sandbox may forbid the call
+  }
+}
+
 function isLoopbackAddress(address: string): boolean {
   return isLoopbackHost(parseAddress(address, 0).host)
 }
 
 function isLocal(address: string): boolean {
-  if (isLoopbackAddress(address)) return true
-  const { host } = parseAddress(address, 0)
-  return Object.values(networkInterfaces()).some((addresses) => addresses?.some((own) => own.address === host))
+  return isLoopbackAddress(address) || localHosts().includes(parseAddress(address, 0).host)
 }

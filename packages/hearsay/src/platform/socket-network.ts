@@ -6,7 +6,7 @@ import { AddressBook } from '../core/address-book.ts'
 import type { PeerId } from '../core/env.ts'
 import type { Network, NetworkListener, SocketListener } from '../host/network.ts'
 import { lookUpHost } from './discovery/look-up-host.ts'
-import type { SocketSettings } from './options.ts'
+import { isLoopbackHost, type SocketSettings } from './options.ts'
 import { TcpSocket } from './tcp-socket.ts'
 import type { TimerDriver } from './timer-driver.ts'
 import { AlertmanagerTransport } from './tls/alertmanager-transport.ts'
@@ -129,7 +129,9 @@ export class SocketNetwork implements Network {
     const numeric = parseIp(host)
     if (numeric !== undefined) return [this.book.intern(numeric, port)]
     const found = (await lookUpHost(host)).slice(0, MAX_ADDRESSES_PER_NAME)
-    return found.map((address) => this.book.internText(address, port)).filter((peer) => peer !== undefined)
+    // Debian maps a machine's own name to 127.0.1.1, where a node that is bound to another address does not listen.
+    const mayBeSelf = port === this.port && host !== 'localhost' && !isLoopbackHost(this.#bindHost)
+    return found.flatMap((ip) => (mayBeSelf && isLoopbackHost(ip) ? this.self : (this.book.internText(ip, port) ?? [])))
   }
 
   /** Destroys all connections and releases the port. */

@@ -31,7 +31,11 @@ export class TcpSocket implements Socket {
     socket.on('drain', () => driver.handleInput(() => listener.onDrain(), destroy))
     socket.on('end', () => driver.handleInput(() => listener.onEnd(), destroy))
     socket.on('error', ({ message, code }: NodeJS.ErrnoException) => {
-      failure ??= { message, refused: code === 'ECONNREFUSED' }
+      failure ??= {
+        message,
+        refused: code === 'ECONNREFUSED',
+        ...(/CERT|SSL|SIGNATURE/.test(code ?? '') && { isUntrusted: true }),
+      }
       socket.destroy()
     })
     socket.on('close', () => driver.handleInput(() => listener.onClose(failure)))

@@ -39,19 +39,15 @@ export const dataDirectory: Plugin<{ open(): Promise<void> }> = {
       const advice = `run that version again, or discard the data with "rm -r ${folder}"`
       if (version > VERSION)
         throw new HearsayError('ERR_UNSUPPORTED', `a newer version of hearsay has written ${folder}: ${advice}`)
-      const { stamp } = clusterId
-      const { label, keys } = readStamp(context, folder, STAMP) ?? stamp
-      if (label !== stamp.label) throw foreignFolderError(folder, 'a cluster with another label', STAMP)
-      if (keys.length > 0 && !keys.some((key) => stamp.keys.includes(key)))
-        throw foreignFolderError(folder, 'a cluster with another key', STAMP)
+      const replaced = clusterId.replacedSince(readStamp(context, folder, STAMP) ?? clusterId.stamp)
+      if (replaced === 'label' || replaced === 'key')
+        throw foreignFolderError(folder, `a cluster with another ${replaced}`, STAMP)
     }
     const admit = async (): Promise<void> => {
       context.assertOpen()
       check() // another process may have claimed the directory while this one was waiting
-      const { id = 0, seeds = [], members = [] } = readStamp(context, folder, STAMP) ?? {}
-      if (seeds.length > 0 && clusterId.hasOtherSeeds([...seeds, ...members])) await admitFolder(context, folder, STAMP)
+      await admitFolder(context, folder, STAMP)
       context.assertOpen()
-      clusterId.merge(id)
       // Two containers can have the same port, but not the same slot.
       await (stamping = stampFolder(context, folder, STAMP, { ...fileWriter(context), port: registry.slot }))
     }
@@ -96,8 +92,7 @@ class ProcessRegistry implements StartGate {
   async pass(): Promise<{ readonly isAddressNew: boolean }> {
     const { node, settings, membership, use } = this.#context
     // With a private key, only the processes of this directory can be looking for this node.
-    const isAddressNew =
-      settings.isKeyPrivate === true || !readStamp(this.#context, this.#dataDir, STAMP)?.members.length
+    const isAddressNew = settings.isKeyPrivate === true || !readStamp(this.#context, this.#dataDir, STAMP)?.hasMembers
     await use(diskMonitor()).attempt('the data directory', this.#folder, () => this.#enter())
     // A process without seeds must not start a cluster for one that is still waiting for its seeds.
     const find = async () => {

@@ -168,10 +168,9 @@ export class StreamExchanges {
       abort()
       if (message.tag === SWIM_TAGS.pushPull)
         this.#durations[reason === undefined ? 'answered' : 'failed'].add(host.now() - startedAt)
-      const isSilent = !hasConnected && details.refused !== true
-      const failure: Failure = isSilent
-        ? { reason: `cannot connect: ${reason}`, refused: false, cause: 'silent' }
-        : { reason: reason ?? '', refused: false, ...details }
+      const text = hasConnected || details.refused === true ? (reason ?? '') : `cannot connect: ${reason}`
+      const cause = firstByte === undefined && details.refused !== true ? 'silent' : undefined
+      const failure: Failure = { reason: text, refused: false, cause, ...details }
       if (reason !== undefined) this.#listener.onUndeliverable(to, message, failure)
       else if (response !== undefined) this.#listener.onMessage(to, response)
     }
@@ -180,7 +179,7 @@ export class StreamExchanges {
     let firstByte: number | undefined
     const onEnd = (error?: SocketError): void => {
       const reason = error?.message ?? (isOneWay ? undefined : 'the connection was closed without a response')
-      if (!hasResponse) finish(reason, { refused: error?.refused === true })
+      if (!hasResponse) finish(reason, error?.isUntrusted ? { cause: undefined } : { refused: error?.refused === true })
     }
     const deadline = new Deadline(host, timeoutMs, finish)
     const slot = this.#dialing.add(book.hostOf(to), (reason) => {

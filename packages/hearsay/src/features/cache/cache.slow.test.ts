@@ -2,7 +2,6 @@ import { LRUCache } from 'lru-cache'
 import { describe, expect, it } from 'vitest'
 import { type VirtualNetworkOptions, virtualNetwork } from '../../testing/index.ts'
 import { type Cache, type CacheOptions, type CachePluginOptions, cache } from '../../plugins.ts'
-import { useOneHost } from '../../../../../test/support/one-host.ts'
 
 async function cluster(
   size: number,
@@ -208,10 +207,10 @@ describe('the staleness bound', () => {
     expect(holders()).toBe(3)
   })
 
+  // regression: one-crash-reloads-every-cache-for-five-minutes
   it.each(['crash', 'timeout', 'removal', 'restart'])(
     'stops waiting for a failed member after a %s, with a gap',
     async (end) => {
-      if (end === 'crash') useOneHost()
       const { net, nodes, caches, fill } = await cluster(3, {}, { failedTimeoutMs: 60_000 })
       await fill()
       const reasons = new Set<string>()
@@ -231,17 +230,6 @@ describe('the staleness bound', () => {
       expect([...reasons]).toEqual(['unconfirmed'])
     },
   )
-
-  it('takes a refusal from another host for a firewall, until a new process has the address', async () => {
-    const { net, nodes, caches } = await cluster(3)
-    net.crash(nodes[0])
-    await net.advance(40_000)
-    await caches[1].wrap('k', () => 'old')
-    await net.advance(10_001)
-    expect([caches[1].isConfirmed, caches[1].get('k')]).toEqual([false, undefined])
-    await net.restart(nodes[0], { join: nodes[1].name })
-    await net.until(() => caches[1].isConfirmed && caches[2].isConfirmed, 10_000)
-  })
 
   it('stops waiting at once for a member that crashes and restarts', async () => {
     const { net, nodes, caches } = await cluster(3)

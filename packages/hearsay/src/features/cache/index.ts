@@ -1,5 +1,4 @@
 import { checkOptions, positiveNumbers } from 'hearsay-common'
-import type { PeerId } from '../../core/env.ts'
 import type { RuntimeEvent } from '../../core/event.ts'
 import type { Plugin } from '../../node/plugin.ts'
 import { watchIncompatible } from '../../plugin-api/context.ts'
@@ -49,8 +48,7 @@ export function cache(options: CachePluginOptions = {}): Plugin<CacheApi, never,
       const mounted = context.mount(INVALIDATION_PROTOCOL, (env, peers) => {
         const isReady = (): boolean => state.isReady && peers.incompatible.length === 0
         const isStrict = context.trust !== undefined
-        const isLocal = (peer: PeerId): boolean => membership.isSameHost(membership.self, peer)
-        return new Invalidations(env, { instance, peers, clock, failedTimeoutMs, isReady, isStrict, isLocal })
+        return new Invalidations(env, { instance, peers, clock, failedTimeoutMs, isReady, isStrict })
       })
       const { layer } = mounted
       /** The caches that have invalidations waiting for Redis. */

@@ -1,5 +1,5 @@
 import { badOption, ByteReader, ByteWriter, DecodeError, errorMessage, HearsayError, type Steps } from 'hearsay-common'
-import { crc32 } from '../../codec/index.ts'
+import { verified, withChecksum } from '../../codec/index.ts'
 import type { RecordStorage, StorageWrite } from '../../core/record-storage.ts'
 import type { ClosableStorage } from '../../host/host.ts'
 import type { PluginContext } from '../../node/plugin.ts'
@@ -17,7 +17,6 @@ const FORMAT_VERSION = 1
 /** The folder format version in strict mode, where the rows hold signed deltas. */
 const SIGNED_VERSION = 2
 const HEADER_KEY = '\0crdt'
-const CHECKSUM_BYTES = 4
 /** The approximate storage overhead of a row, in bytes. */
 const ROW_COST = 64
 /** A snapshot replaces the delta log once the log is larger than both this size and the last snapshot. */
@@ -296,20 +295,4 @@ function readHeader(storage: RecordStorage, path: string): Header | undefined {
   const kind = reader.text('the type')
   const first = reader.integer('the first row')
   return { version, name, kind, first, next: reader.integer('the next row', first) }
-}
-
-function withChecksum(bytes: Uint8Array): Uint8Array {
-  const row = new Uint8Array(bytes.length + CHECKSUM_BYTES)
-  row.set(bytes)
-  new DataView(row.buffer).setUint32(bytes.length, crc32(bytes))
-  return row
-}
-
-/** Verifies a row's checksum, and returns the row without the checksum. @throws {DecodeError} */
-function verified(row: Uint8Array | undefined, label: string): Uint8Array {
-  if (row === undefined) throw new DecodeError(`${label} is missing`, 0)
-  const end = row.length - CHECKSUM_BYTES
-  if (end < 0 || new DataView(row.buffer, row.byteOffset).getUint32(end) !== crc32(row.subarray(0, end)))
-    throw new DecodeError(`${label} has a wrong checksum`, 0)
-  return new Uint8Array(row.buffer, row.byteOffset, end) // `slice` would not copy from a Buffer
 }

@@ -70,7 +70,7 @@ export function describeNode({ node }: PluginContext, caller: string): string {
   const gone = ['failed', 'left'].flatMap((wanted) => node.members().filter(({ status }) => status === wanted))
   const findings = node.findings().map((finding) =>
     // The URL of a seed may contain a secret.
-    finding.code === 'ERR_NO_SEED' ? { ...finding, message: 'it is waiting for its seeds' } : finding,
+    finding.code === 'ERR_NO_SEED' ? { ...finding, message: 'it has not reached its seeds' } : finding,
   )
   return JSON.stringify({ findings: findings.slice(0, MAX_DESCRIBED), gone: gone.slice(0, MAX_DESCRIBED) })
 }

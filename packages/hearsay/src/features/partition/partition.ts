@@ -60,6 +60,7 @@ export class Partition {
     const settings = { ...options, policy: typeof policy === 'function' ? () => policy(this.view) : policy }
     const progress = (): RepairProgress => totalProgress(this.#repairs)
     const { host, membership, node } = context
+    membership.requireQuorum()
     const { pauseToleranceMs, suspicionMult, probeIntervalMs } = context.settings.swim
     const isRaised = pauseToleranceMs > suspicionMult * probeIntervalMs // by default, a fast failover matters more
     const mounted = context.mount(

@@ -14,7 +14,7 @@ import {
 } from 'hearsay-common'
 import type { ReadyCheck, WaitOptions } from 'hearsay-common/io'
 import type { LeaveOptions, UnconfirmedState } from '../../node/leave.ts'
-import { graceOf } from '../../node/startup/protocol/startup.ts'
+import { graceOf } from '../../node/startup/protocol/env.ts'
 import { encodeValue } from '../../plugin-api/codec.ts'
 import type { Context } from '../../plugin-api/context.ts'
 import { Handle } from '../../plugin-api/handle.ts'

@@ -139,7 +139,7 @@ export class Snapshot {
     const known = [...former].flatMap(([name, address]) => seedsNaming(name, address))
     const hasMoved = before !== undefined && clusterId.hasOtherSeeds([...before.split('\t'), ...known])
     const seeds = clusterId.stamp.seeds.join('\t').replaceAll('\n', ' ')
-    membership.setFormerMembers(former, hasMoved)
+    if (!hasMoved) membership.setFormerMembers(former)
     const save = (): void => {
       if (hasMoved) this.#limitUnconfirmed(0)
       if (seeds !== before) this.#record(`#seeds: ${seeds}`)

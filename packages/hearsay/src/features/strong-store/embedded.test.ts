@@ -38,6 +38,23 @@ describe('the embedded store', () => {
     expect(await net.settle(Promise.all(calls))).toEqual([afterRevision + 1, ['key='], ['key=']])
   })
 
+  // regression: embedded-store-serves-a-damaged-value
+  it('refuses to start with a damaged value', async () => {
+    const net = virtualNetwork()
+    const plugins = [embeddedStore({ server: 'server', path: '/strong' })] as const
+    const server = await net.createNode({ name: 'server', plugins })
+    await net.settle(write(server.strongStore, put('key', '~~~~')))
+    await server.close()
+    const storage = await net
+      .disk(server)
+      .mount()
+      .openStorage('/strong', () => {})
+    const [[key, record] = ['', new Uint8Array()]] = storage.entries('entry/')
+    await new Promise<void>((resolve) => storage.write([[key, record.with(record.indexOf(0x7e), 0x7c)]], resolve))
+    await storage.close?.()
+    await expect(net.restart(server)).rejects.toMatchObject({ code: 'ERR_CORRUPT' })
+  })
+
   it('restores its entries after a power cut', async () => {
     const { net, server, store, restart } = await createCluster()
     await net.settle(write(store, put('k'.repeat(4096), 'long'), put('deleted'), put('b', '1'), put('a', '2')))

@@ -1,5 +1,6 @@
 import { encodeUtf8, HearsayError, toHex } from 'hearsay-common'
 import { Waiters } from 'hearsay-common/io'
+import { verified, withChecksum } from '../../codec/index.ts'
 import type { RecordStorage, StorageWrite } from '../../core/record-storage.ts'
 import { sha256 } from '../../core/sha256.ts'
 import type { Host } from '../../host/host.ts'
@@ -74,7 +75,7 @@ export class StrongEngine {
     if (storage !== undefined) claimStorage(storage)
     for (const [key, record] of storage?.entries('') ?? []) {
       if (key === FORMAT) continue
-      const value = decodeStructured(record)
+      const value = decodeRecord(key, record)
       if (key === REVISION) saved = value as number
       else if (key.startsWith(LEASE)) this.#startLease(value as StrongLease)
       else entries.push(value as StrongEntry)
@@ -112,7 +113,7 @@ export class StrongEngine {
     this.#assertRoom(OVERHEAD_BYTES)
     const id = String((BigInt(`0x${toHex(this.#host.crypto.randomBytes(8))}`) >> 2n) + 1n)
     this.#startLease({ id, ttlMs })
-    this.#commit([], [LEASE + id, encodeStructured({ id, ttlMs })])
+    this.#commit([], [LEASE + id, encodeRecord({ id, ttlMs })])
     return this.#whenDurable({ id, ttlMs })
   }
 
@@ -219,9 +220,9 @@ export class StrongEngine {
     }
     if (this.#storage === undefined) return onDurable()
     const records = changes.map(
-      ({ key, entry }): StorageWrite => [ENTRY + toHex(sha256(encodeUtf8(key))), entry && encodeStructured(entry)],
+      ({ key, entry }): StorageWrite => [ENTRY + toHex(sha256(encodeUtf8(key))), entry && encodeRecord(entry)],
     )
-    this.#storage.write([...records, ...others, [REVISION, encodeStructured(revision)]], onDurable)
+    this.#storage.write([...records, ...others, [REVISION, encodeRecord(revision)]], onDurable)
   }
 
   async #whenDurable<T>(result: T): Promise<T> {
@@ -269,4 +270,17 @@ function claimStorage(storage: RecordStorage): void {
   if (first !== undefined && storage.get(REVISION) === undefined)
     throw new HearsayError('ERR_BAD_OPTION', 'the folder of the embedded store holds other data: choose another "path"')
   storage.write([[FORMAT, Uint8Array.of(FORMAT_VERSION)]], () => {})
+}
+
+function encodeRecord(value: unknown): Uint8Array {
+  return withChecksum(encodeStructured(value))
+}
+
+function decodeRecord(key: string, record: Uint8Array): unknown {
+  try {
+    return decodeStructured(verified(record, key))
+  } catch (cause) {
+    const advice = 'restore its folder from a backup, or move the folder away to start with an empty store'
+    throw new HearsayError('ERR_CORRUPT', `a record of the embedded store is damaged: ${advice}`, { cause })
+  }
 }

@@ -193,6 +193,7 @@ export const TIMER = {
   reclaim: 11,
   poll: 12,
   recheck: 13,
+  rollCall: 14,
 } as const
 
 /**

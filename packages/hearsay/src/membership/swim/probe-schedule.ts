@@ -2,6 +2,11 @@ import { deriveSeed, hashText, Rng, randomFloat, shuffle } from 'hearsay-common'
 import type { SwimContext } from './context.ts'
 import type { Row } from './members.ts'
 
+/**
+ * A small ring is padded to a prime size, so that each period's probes form one cycle through all members. Otherwise the members of
+ * one machine could probe only each other, and miss that another machine is silent.
+ */
+const PRIMES = [2, 3, 5, 7, 11, 13, 17]
 /** Each node delays its probes by a random offset of up to this fraction of the probe interval. */
 const SPREAD = 0.1
 /**
@@ -19,8 +24,10 @@ export class ProbeSchedule {
   readonly #context: SwimContext
   readonly #isHearsay: (meta: Uint8Array) => boolean
   readonly #phaseMs: number
-  /** The live members in ring order, starting with this node. Undefined if any member is not a hearsay node. */
+  /** The live members in ring order. Undefined if any member is not a hearsay node. */
   #order: readonly Row[] | undefined = []
+  /** This node's index in that order. */
+  #position = 0
   #revision = -1
   /**
    * The current round, in which this node probes each member once. `distances` has one entry per period: how far that
@@ -52,7 +59,13 @@ export class ProbeSchedule {
   /** Returns the member to probe in this period. Returns undefined if the nodes do not share a probe order. */
   target(): Row | undefined {
     if (this.#order === undefined || this.#order.length < 2) return undefined
-    const row = this.#order[this.#distance(Math.abs(Math.round(this.#periods())), this.#order.length - 1)] as Row
+    const { length } = this.#order
+    const size = PRIMES.find((prime) => prime >= length) ?? length
+    const distance = this.#distance(Math.abs(Math.round(this.#periods())), size - 1)
+    let index = this.#position
+    do index = (index + distance) % size
+    while (index >= length)
+    const row = this.#order[index] as Row
     return this.#context.isExcluded(row) ? undefined : row
   }
 
@@ -76,12 +89,13 @@ export class ProbeSchedule {
 
   /** Returns the live members, sorted by the hash of their names. */
   #sort(): Row[] | undefined {
-    const { table, node, selfRow } = this.#context
+    const { table, selfRow } = this.#context
     const rows = [...table.rows()].filter((row) => row !== selfRow && table.isLive(row))
     if (!rows.every((row) => this.#isHearsay(table.meta(row)))) return undefined
-    const own = rankOf(node)
-    const ranked = rows.map((row) => ({ row, distance: (rankOf(table.node(row)) - own) >>> 0 }))
-    return [selfRow, ...ranked.sort((a, b) => a.distance - b.distance).map(({ row }) => row)]
+    const ranked = [selfRow, ...rows].map((row) => ({ row, rank: rankOf(table.node(row)) }))
+    const order = ranked.sort((a, b) => a.rank - b.rank).map(({ row }) => row)
+    this.#position = order.indexOf(selfRow)
+    return order
   }
 }
 

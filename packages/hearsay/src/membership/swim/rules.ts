@@ -386,24 +386,8 @@ export class StateRules {
       const dueMs = options.probeTimeoutMs * FINAL_CHECK_FRACTION - suspicion.elapsedMs(env.now())
       env.clearTimer(suspicion.checkTimer)
       suspicion.checkTimer = env.setTimer(Math.max(0, dueMs), TIMER.finalCheck, row)
-    } else if (from === node) this.#stopAwaitingWitnesses()
+    }
     return true
-  }
-
-  /** If all other members have refused this node, none can confirm a suspicion. Each then lasts only the pause tolerance. */
-  #stopAwaitingWitnesses(): void {
-    const { table, node, selfRow, toleranceMs } = this.#context
-    const suspects = new Map<Row, Suspicion>()
-    for (const row of toleranceMs > 0 ? table.rows() : []) {
-      if (row === selfRow || !table.isLive(row)) continue
-      const suspicion = table.suspicion(row)
-      if (suspicion?.isWitnessed(node, 0) !== true) return
-      suspects.set(row, suspicion)
-    }
-    for (const [row, suspicion] of suspects) {
-      suspicion.capTimeout(toleranceMs)
-      this.#arm(row, suspicion)
-    }
   }
 
   /**

@@ -37,6 +37,7 @@ import { ProbeSchedule } from './probe-schedule.ts'
 import { TransportHealth } from './transport-health.ts'
 import { Prober } from './prober.ts'
 import { PushPullExchange, type StartupExchange, type StateProvider } from './push-pull.ts'
+import { MAX_SMALL_CLUSTER, QuickRollCall } from './quick-roll-call.ts'
 import { RollCall } from './roll-call.ts'
 import { StateRules } from './rules.ts'
 import type { Suspicion } from './suspicion.ts'
@@ -114,6 +115,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
   readonly #exchange: PushPullExchange
   readonly #admission: Admission | undefined
   #rollCall: RollCall | undefined
+  #quickRollCall: QuickRollCall | undefined
   #observers: Observers | undefined
   #meta: Uint8Array
   #left = false
@@ -141,7 +143,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
       this.#context,
       this.#gossip,
       this.#notifier,
-      (row) => this.#prober.onSuspicion(row),
+      (row) => this.#onSuspicion(row),
       (row) => this.#evidence.onWitness(row),
       (row) => this.#suspectIfExited(row, true),
     )
@@ -149,7 +151,11 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     this.#prober = new Prober(
       this.#context,
       this.#gossip,
-      (suspect, silentSince) => this.#rules.accuse(suspect, silentSince),
+      (suspect, silentSince) => {
+        this.#rules.accuse(suspect, silentSince)
+        // Gossip could go to silent members first, which would delay the roll calls of the others.
+        if (this.#isSmall) this.#gossip.sendToAll(suspect, MAX_SMALL_CLUSTER)
+      },
       () => this.#removeDead(),
     )
     this.#evidence = new RefusalEvidence(this.#context, () => this.#prober.nextSequence(), {
@@ -414,6 +420,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
 
   onMessage(from: PeerId, message: SwimMessage): void {
     this.#rollCall?.onTraffic(from)
+    this.#quickRollCall?.onTraffic(from)
     switch (message.tag) {
       case SWIM_TAGS.suspect:
       case SWIM_TAGS.dead:
@@ -432,6 +439,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
         this.#prober.failuresInARow = 0 // a late ack means that this node or the network is slow, not that members are gone
         this.#rollCall?.onAck(message.sequence)
         this.#admission?.onAck(message.sequence)
+        this.#quickRollCall?.onAck(message.sequence)
         this.#context.lastAckAt = this.#context.env.now()
         this.#onObserverAck(message.sequence)
         return this.#prober.onAck(from, message)
@@ -471,6 +479,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     else if (kind === TIMER.leave) this.#emitLeft()
     else if (kind === TIMER.finalCheck) this.#finalCheck(key)
     else if (kind === TIMER.poll) this.#onPollTimer(key)
+    else if (kind === TIMER.rollCall) this.#quickRollCall?.onTimer()
     else if (kind === TIMER.reclaim) this.#rules.onReclaimTimer(key)
     else this.#prober.onTimer(kind, key)
     if (kind === TIMER.probeTick) this.#advanceRollCall()
@@ -579,6 +588,18 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
         this.#prober.ping(table.peer(row), table.node(row), () => {})
     }
     if (ms >= options.probeTimeoutMs / 2) adjustHealth(this.#context, 1 + Math.floor(ms / options.probeIntervalMs))
+  }
+
+  get #isSmall(): boolean {
+    const { options, toleranceMs, live } = this.#context
+    return options.rollCall && toleranceMs > 0 && live <= MAX_SMALL_CLUSTER
+  }
+
+  #onSuspicion(row: Row): void {
+    this.#prober.onSuspicion(row)
+    if (!this.#isSmall) return
+    this.#quickRollCall ??= new QuickRollCall(this.#context, this.#rules, () => this.#prober.nextSequence())
+    this.#quickRollCall.onSuspicion()
   }
 
   #advanceRollCall(): void {

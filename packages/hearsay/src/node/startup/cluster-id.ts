@@ -3,22 +3,18 @@ import type { Keyring } from '../../transport/keyring.ts'
 
 /** The low part of a cluster id is random. The high part is the second in which the cluster was started. */
 const RANDOM_RANGE = 2 ** 20
-/** A stamp names this many members. Each new one rewrites the stamps on the disk. */
-const MAX_MEMBERS = 8
-/** For this long, a cluster that was started after some data was last used may be that data's own, started again. */
-const YOUNG_MS = 3_600_000
+/** The most nodes that a node remembers as having waited with it. */
+const MAX_FOUNDERS = 1024
 
 /** Tells which cluster some data on a disk belongs to, and how its node reached that cluster. */
 export interface ClusterStamp {
   readonly id: number
-  /** The wall-clock time of the stamp, in milliseconds. */
-  readonly at: number
   readonly label: string
   /** The fingerprints of the keys. */
   readonly keys: readonly string[]
   readonly seeds: readonly string[]
-  /** Some members, in the forms in which a seed would name them. */
-  readonly members: readonly string[]
+  /** Whether the node has met another member. */
+  readonly hasMembers: boolean
 }
 
 /** The interface that a {@link ClusterId} needs from its node. */
@@ -26,8 +22,9 @@ export interface ClusterIdContext {
   readonly instance: number
   readonly label: string | undefined
   readonly keyring: Keyring | undefined
-  /** Returns the entries of the option `join`, apart from the node itself. */
+  /** Returns the entries of the option `join`. */
   readonly seeds: () => readonly string[]
+  readonly isSelf: (seed: string) => boolean
   readonly wallClock: () => number
   /** Resolves when the node is in a cluster, or has closed. */
   readonly joined: () => Promise<void>
@@ -42,17 +39,20 @@ export class ClusterId {
   value = 0
   readonly #context: ClusterIdContext
   readonly #listeners = new Set<() => void>()
-  readonly #members = new Set<string>()
+  /** The low parts of the ids that this node, and the nodes that have waited with it, would give to a new cluster. */
+  readonly #founders = new Set<number>()
+  #hasMembers = false
 
   constructor(context: ClusterIdContext) {
     this.#context = context
+    this.onWaiting(context.instance)
     context.keyring?.onChange(() => this.#emit())
   }
 
   get stamp(): ClusterStamp {
-    const { label = '', keyring, seeds, wallClock } = this.#context
+    const { label = '', keyring, seeds } = this.#context
     const keys = keyring?.fingerprints ?? []
-    return { id: this.value, at: wallClock(), label, keys, seeds: seeds(), members: [...this.#members] }
+    return { id: this.value, label, keys, seeds: seeds(), hasMembers: this.#hasMembers }
   }
 
   /** Calls `listener` whenever {@link stamp} has changed. Returns a function that ends that. */
@@ -68,9 +68,14 @@ export class ClusterId {
     this.merge(seconds * RANDOM_RANGE + (instance % RANDOM_RANGE))
   }
 
-  onMember(name: string, address: string): void {
-    if (this.#members.size >= 2 * MAX_MEMBERS || this.#members.has(address)) return
-    for (const seed of seedsNaming(name, address)) this.#members.add(seed)
+  /** Call it for a node that has no cluster yet. */
+  onWaiting(instance: number): void {
+    if (this.#founders.size < MAX_FOUNDERS) this.#founders.add(instance % RANDOM_RANGE)
+  }
+
+  onMember(): void {
+    if (this.#hasMembers) return
+    this.#hasMembers = true
     this.#emit()
   }
 
@@ -80,43 +85,38 @@ export class ClusterId {
     this.#emit()
   }
 
-  /** Returns whether the node has seeds, and none of them is `known`. */
+  /** Returns whether none of the node's seeds is `known`. The node itself counts only if it has no other seed. */
   hasOtherSeeds(known: readonly string[]): boolean {
-    const seeds = this.#context.seeds()
-    return seeds.length > 0 && !seeds.some((seed) => known.includes(seed))
+    const { seeds, isSelf } = this.#context
+    const others = seeds().every(isSelf) ? seeds() : seeds().filter((seed) => !isSelf(seed))
+    return others.length > 0 && known.length > 0 && !others.some((seed) => known.includes(seed))
   }
 
-  /** Returns whether the node now has wholly other seeds or keys, or another label, than when it wrote some data. */
+  /** Returns which setting has been replaced since the node wrote some data. Adding the first key or seed replaces nothing. */
+  replacedSince(saved: ClusterStamp): 'label' | 'key' | 'seeds' | undefined {
+    const { label, keys } = this.stamp
+    if (saved.label !== label) return 'label'
+    if (saved.keys.length > 0 && !keys.some((key) => saved.keys.includes(key))) return 'key'
+    return this.hasOtherSeeds(saved.seeds) ? 'seeds' : undefined
+  }
+
+  /** Returns whether {@link admits} must wait until the node has joined. */
   hasMoved(saved: ClusterStamp): boolean {
-    return Object.values(this.#changesSince(saved)).includes(true)
+    return saved.id > 0 && this.replacedSince(saved) !== undefined
   }
 
-  /** Resolves with whether some data belongs to this node's cluster. If the node has moved, that is known once it has joined. */
+  /**
+   * Resolves with whether this node may use some data. After a move, it may do so only in the cluster that has written the data, or
+   * in a new cluster that it starts with the same key and label.
+   */
   async admits(saved: ClusterStamp): Promise<boolean> {
     if (this.hasMoved(saved)) {
       await this.#context.joined()
-      const { label, keys, seeds } = this.#changesSince(saved)
-      const hadCompany = saved.seeds.length + saved.members.length > 0
-      const isReplaced = label || (keys && seeds && saved.keys.length > 0 && hadCompany)
-      const startedAt = 1000 * Math.floor(this.value / RANDOM_RANGE)
-      // Hosts that get a new key one by one run their old cluster for a while beside the new one.
-      const isLater = seeds ? startedAt >= saved.at : this.value > saved.id
-      const isSuccessor = !isReplaced && isLater && this.#context.wallClock() - startedAt < YOUNG_MS
-      // A node that stopped before it was ready has no id, but has shared data with the members that it met.
-      const isKnown = saved.id > 0 || (isReplaced && saved.members.length > 0)
-      if (isKnown && this.value > 0 && saved.id !== this.value && !isSuccessor) return false
+      const isNew = this.replacedSince(saved) === 'seeds' && this.#founders.has(this.value % RANDOM_RANGE)
+      if (this.value > 0 && this.value !== saved.id && !isNew) return false // a cluster of Serf agents has no id
     }
     this.merge(saved.id)
     return true
-  }
-
-  #changesSince(saved: ClusterStamp): Record<'label' | 'keys' | 'seeds', boolean> {
-    const { label, keys } = this.stamp
-    return {
-      label: saved.label !== label,
-      keys: keys.length + saved.keys.length > 0 && !keys.some((key) => saved.keys.includes(key)),
-      seeds: this.hasOtherSeeds([...saved.seeds, ...saved.members]),
-    }
   }
 
   #emit(): void {
@@ -126,11 +126,9 @@ export class ClusterId {
 
 /** Returns a stamp that was read from a disk, or undefined if it has the wrong shape. */
 export function toStamp(value: unknown): ClusterStamp | undefined {
-  const { id, at, label, keys, seeds, members } = Object(value) as Partial<ClusterStamp>
-  const hasLists = [keys, seeds, members].every((list) => Array.isArray(list))
-  return Number.isSafeInteger(id) && Number.isFinite(at) && typeof label === 'string' && hasLists
-    ? (value as ClusterStamp)
-    : undefined
+  const { id, label, keys, seeds } = Object(value) as Partial<ClusterStamp>
+  const hasLists = [keys, seeds].every((list) => Array.isArray(list))
+  return Number.isSafeInteger(id) && typeof label === 'string' && hasLists ? (value as ClusterStamp) : undefined
 }
 
 /** Returns the seeds that lead to a member: its address, and its name as a host name. */

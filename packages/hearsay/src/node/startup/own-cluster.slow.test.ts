@@ -154,7 +154,6 @@ describe('a durable folder', () => {
 
   it.for<[string, VirtualNodeOptions]>([
     ['the same options', {}],
-    ['a new key', { key: keyOf(2) }],
     ['other seeds', { join: 'n1' }],
   ])('needs no operator after a cold start with %s', async ([, options]) => {
     const net = dataNetwork()
@@ -165,6 +164,27 @@ describe('a durable folder', () => {
     const stores = []
     for (const node of restarted.reverse()) stores.push(await openFlags(net, node))
     expect(stores.map((flags) => flags.get('db')?.text)).toEqual(['n', 'n', 'n'])
+  })
+
+  // regression: young-cluster-takes-a-moved-hosts-data
+  it('is refused by a cluster with another key that has only just started', async () => {
+    const net = dataNetwork()
+    const [seed, host] = await startCluster(net, 'n', 2, { key: keyOf(1) })
+    await writeAndStop(net, [seed, host])
+    await net.settle((await net.replace(seed, { name: 'n0', key: keyOf(2) })).ready())
+    const moved = await net.restart(host, { key: keyOf(2) })
+    await expect(openFlags(net, moved)).rejects.toMatchObject({ code: 'ERR_FOREIGN_CLUSTER' })
+  })
+
+  // regression: copied-disks-with-their-own-seeds-join-production
+  it.for([['copy'], ['copy', 'copy2']])('starts its own cluster on a copy with other seeds (%#)', async (join) => {
+    const net = dataNetwork()
+    const [seed, host] = await startCluster(net, 'n', 2, { snapshot: '/snapshot', rejoin: true })
+    await writeAndStop(net, [host])
+    const copy = await net.createNode({ name: 'copy', join, disk: net.disk(host), snapshot: '/snapshot', rejoin: true })
+    expect((await openFlags(net, copy)).get('db')?.text).toBe('n')
+    await net.advance(60_000)
+    expect([namesOf(seed), namesOf(copy)]).toEqual([['n0'], ['copy']])
   })
 
   it('needs no operator if a single server gets a key and a second one, which starts first', async () => {

@@ -60,10 +60,10 @@ describe('a first node', () => {
     expect([node.partition?.view.quorumStatus, node.partition?.mayWrite]).toEqual(['forming', false])
   })
 
-  it('does not start a cluster while another seed is behind a partition', async () => {
+  it('does not start a cluster while another seed is behind a partition, if it needs a quorum', async () => {
     const net = dataNetwork()
     const b = await net.createNode({ name: 'b' })
-    const a = await net.createNode({ name: 'a', join: ['a', 'b'] })
+    const a = await net.createNode({ name: 'a', join: ['a', 'b'], partition: { expected: 2 } })
     const heal = net.partition([a], [b])
     const seen = watch(a)
     await net.advance(300_000)
@@ -174,7 +174,7 @@ describe('a seed that does not respond', () => {
 describe('new nodes that find only each other', () => {
   it.each([
     ['a chain', [['old'], ['n0'], ['n1'], ['n2']]],
-    ['the same seeds', Array.from({ length: 3 }, () => ['old', 'older', 'n0', 'n1'])],
+    ['mostly silent seeds', Array.from({ length: 3 }, (_, i) => ['old', 'older', i === 0 ? 'n1' : 'n0'])],
     ['a cycle', [['old', 'older', 'n2'], ['n0'], ['n1']]],
   ])('are not ready, say why, and are all ready as soon as one reaches the cluster: %s', async (_, seeds) => {
     const net = dataNetwork()

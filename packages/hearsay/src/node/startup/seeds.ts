@@ -13,7 +13,9 @@ import { instanceIn } from '../metadata.ts'
 import type { Mounted } from '../plugin.ts'
 import { DEFAULT_PORT, type NodeSettings } from '../settings.ts'
 import type { ClusterId } from './cluster-id.ts'
-import { graceOf, MAX_ADDRESSES, type Outcome, Startup, type StartupEnv } from './protocol/startup.ts'
+import { graceOf, type Outcome, type StartupEnv } from './protocol/env.ts'
+import { MAX_ADDRESSES } from './protocol/seed-watcher.ts'
+import { mayHideCluster, Startup } from './protocol/startup.ts'
 import type { StartGate } from './start-gate.ts'
 
 /** A lookup that takes longer than this causes a warning, but is not canceled. */
@@ -22,6 +24,8 @@ const MAX_LISTED_SEEDS = 5
 const ADVICE = {
   seeds:
     'check that a seed is running and reachable, with the same key and label; if no cluster is running, start one on one node with `hearsay bootstrap` or node.bootstrap()',
+  split:
+    'if they are running, there are two clusters until you repair the network or the firewall; if they are gone for good, remove them from join',
   dns: 'a DNS name must also list the instances that are not ready yet',
 }
 
@@ -50,10 +54,10 @@ export class Seeds {
   readonly ready: Promise<void>
   /** See `BaseNode.seedsTried`. */
   readonly tried: Promise<void>
-  former: { readonly members: ReadonlyMap<string, string>; readonly hasMoved: boolean } = {
-    members: new Map(),
-    hasMoved: false,
-  }
+  /** The addresses of the snapshot's members, by name. */
+  former: ReadonlyMap<string, string> = new Map()
+  /** Whether the node has the `partition` option. */
+  hasQuorum = false
   gate: StartGate | undefined
   readonly #context: SeedsContext
   readonly #host: NodeHost
@@ -85,7 +89,7 @@ export class Seeds {
 
   #start(isAddressNew: boolean): void {
     const { settings } = this.#context
-    const { members: former, hasMoved } = this.former
+    const { former, hasQuorum } = this
     const self = this.#describe(this.#host.network.self)
     const hasSeeds = settings.join.length > 0
     const seeds = this.sources.map((source, index) => {
@@ -95,7 +99,7 @@ export class Seeds {
     const graceMs =
       !hasSeeds && former.size === 0 && (isAddressNew || this.#host.isAddressNew) ? 0 : graceOf(settings.swim)
     for (const source of this.sources) source.announce?.(parseAddress(self))
-    this.#startup = new Startup(this.#env(), { self, seeds, former, hasMoved, graceMs, swim: settings.swim })
+    this.#startup = new Startup(this.#env(), { self, seeds, former, hasQuorum, graceMs, swim: settings.swim })
     this.#startup.start()
   }
 
@@ -117,7 +121,7 @@ export class Seeds {
   }
 
   onConnectionLost(peer: PeerId): void {
-    if (this.sources.length > 0) this.#startup?.onConnectionLost(this.#describe(peer))
+    if (this.sources.length > 0) this.#startup?.seeds.onConnectionLost(this.#describe(peer))
   }
 
   /**
@@ -126,11 +130,11 @@ export class Seeds {
    */
   lookBeforeLeaving(): Promise<void> | undefined {
     const { swim, settings } = this.#context
-    if (this.#startup?.state !== 'ready' || !this.#startup.hasMissingSeed) return undefined
+    if (this.#startup?.state !== 'ready' || !this.#startup.seeds.hasMissingSeed) return undefined
     const { liveCount } = swim.layer
     const wait = (): Promise<void> =>
       new Promise((resolve) => this.#host.schedule(Math.min(500, settings.swim.probeIntervalMs), resolve))
-    this.#startup.retry()
+    this.#startup.seeds.retry()
     return wait().then(() => (swim.layer.liveCount > liveCount ? wait() : undefined))
   }
 
@@ -141,9 +145,14 @@ export class Seeds {
   /** If the node is locked out, or cannot become ready without outside help, returns the reason. */
   findings(): Finding[] {
     if (this.gate?.finding !== undefined) return [this.gate.finding]
-    const { state, rival, outcomes = [], lostMachineMs = 0 } = this.#startup ?? {}
+    const { state, rival, seeds, mayBeSplit, startsInMs = 0 } = this.#startup ?? {}
     if (rival !== undefined) return [describeNameConflict(this.#context.settings.name, rival)]
-    if (state !== 'waiting' && lostMachineMs <= 0) return []
+    if (seeds === undefined || (state !== 'waiting' && startsInMs === 0 && !mayBeSplit)) return []
+    const { outcomes } = seeds
+    if (mayBeSplit) {
+      const message = `this node has started a cluster without the seeds ${describe(outcomes.filter(mayHideCluster))}`
+      return [{ code: 'ERR_NO_SEED', message, advice: ADVICE.split }]
+    }
     const others = outcomes.filter(({ status }) => status !== 'self')
     if (others.every(({ status }) => status === 'pending') && this.#lookups.size === 0) return []
     const hasMember = others.some(({ status }) => status === 'member')
@@ -152,8 +161,8 @@ export class Seeds {
       ({ address, status }) => status === 'absent' && this.#peerAt(address) === undefined,
     )
     const advice =
-      lostMachineMs > 0
-        ? `if that seed stays silent, this node starts the cluster in ${Math.ceil(lostMachineMs / 1000)} s`
+      startsInMs > 0
+        ? `if no seed answers, this node starts the cluster in ${Math.ceil(startsInMs / 1000)} s; to start it now, use \`hearsay bootstrap\` or node.bootstrap()`
         : [...(hasNoAddress ? [ADVICE.dns] : []), ADVICE.seeds].join('; ')
     return [{ code: 'ERR_NO_SEED', message, advice }]
   }
@@ -166,10 +175,11 @@ export class Seeds {
       instance,
       header: () => ({ waiting: distance(), clusterId: clusterId.value }),
       onNameTaken: (holder) => this.#startup?.onNameTaken(this.#describe(holder)),
-      onMemberList: (from, { waiting = 0, clusterId: id = 0, requester, members }) => {
+      onMemberList: (from, { waiting = 0, clusterId: id = 0, requester, responder, members }) => {
         // A request comes from an arbitrary port.
         const sender = requester && members.find(({ meta }) => instanceIn(meta) === requester)
         clusterId.merge(id)
+        if (waiting > 0) clusterId.onWaiting(requester ?? responder ?? 0)
         this.#startup?.onMemberList(this.#describe(sender ? sender.peer : from), waiting)
       },
     })
@@ -182,18 +192,18 @@ export class Seeds {
     swim.on('member-joined', ({ member }) => {
       if (!isOther(member)) return
       const address = this.#describe(member.peer)
-      if (!isVisitor(member.node)) clusterId.onMember(member.node, address)
+      if (!isVisitor(member.node)) clusterId.onMember()
       this.#startup?.onMember(member.node, address)
     })
     swim.on('member-suspected', () => this.#startup?.onMemberLost())
     swim.on('member-gone', ({ member }) => this.#startup?.onMemberLost(member.node))
-    swim.on('name-conflict', ({ member }) => isOther(member) || this.#startup?.onNameClaimed())
+    swim.on('name-conflict', ({ member }) => isOther(member) || this.#startup?.seeds.onNameClaimed())
     swim.on('transport', ({ transport, isUp }) => (this.#isUdpBlocked ||= transport === 'datagram' && !isUp))
     serf.on('leave', ({ member }) => {
       if (isOther(member) && instanceIn(member.meta) !== undefined && !isVisitor(member.node))
-        this.#startup?.onMemberLeft(member.node, this.#describe(member.peer))
+        this.#startup?.seeds.onMemberLeft(member.node, this.#describe(member.peer))
     })
-    serf.on('reap', ({ member }) => this.#startup?.forget(member.node, this.#describe(member.peer)))
+    serf.on('reap', ({ member }) => this.#startup?.seeds.forget(member.node, this.#describe(member.peer)))
     swim.layer.onProbedAlone((prober) => this.#joinMember(prober))
     // A node that has left returns only instead of starting a cluster, and only if it has seeds.
     swim.layer.onInvited((inviter, isAsSeed) => {
@@ -230,6 +240,8 @@ export class Seeds {
         const member = this.#hasJoined ? undefined : swim.layer.randomLive()
         if (member !== undefined) this.#joinMember(member)
         if (hasFounded) clusterId.found()
+        for (const { code, message, advice } of this.findings())
+          warn({ code, message: `${message}; ${advice}`, peer: 'seeds' })
         this.#resolve.ready()
       },
       onMissing: (members) => {
@@ -239,9 +251,9 @@ export class Seeds {
         }
       },
       onStalled: () => {
-        const { state, hasMetSeed, outcomes } = this.#startup as Startup
+        const { state, hasMetSeed, seeds } = this.#startup as Startup
         const [finding] = state === 'conflict' ? [] : this.findings()
-        const failures = describe(outcomes.filter(({ reason }) => reason !== undefined))
+        const failures = describe(seeds.outcomes.filter(({ reason }) => reason !== undefined))
         const message = `no seed could be joined: ${failures}; this node starts the cluster, and keeps trying them`
         if (finding !== undefined) warn({ code: finding.code, message: `${finding.message}; ${finding.advice}` })
         else if (state === 'ready' && !hasMetSeed && failures !== '') warn({ code: 'ERR_NO_SEED', message })
@@ -263,19 +275,19 @@ export class Seeds {
       const name = formatHostPort(host, port)
       const peers = await this.#share(name, name, () => this.#host.network.resolve(host, port)).catch((error) => {
         const message = `the seed ${name} cannot be resolved: ${errorMessage(error)}; check the name and the DNS server`
-        return fail(name, error?.code === 'ENOTFOUND' ? 'absent' : 'unusable', 'cannot be resolved', message)
+        return fail(name, error?.code === 'ENOTFOUND' ? 'absent' : 'silent', 'cannot be resolved', message)
       })
       const addresses = peers.slice(0, MAX_ADDRESSES).map((peer) => this.#describe(peer))
-      startup.onAddresses(addresses, purpose)
+      startup.seeds.onAddresses(addresses, purpose)
       return addresses
     }
     const hosts = await this.#share(`source ${text}`, text, () => this.#host.track(source.find())).catch((error) =>
-      fail(text, 'unusable', 'discovery failed', errorMessage(error)),
+      fail(text, 'silent', 'discovery failed', errorMessage(error)),
     )
     const addresses = (await Promise.all(hosts.slice(0, MAX_ADDRESSES).map(resolve))).flat()
     if (addresses.length + failures.length === 0 && source.announce === undefined)
       failures.push({ address: text, status: 'absent', reason: 'found no address' })
-    startup.onLookup(seed, { addresses, failures })
+    startup.seeds.onLookup(seed, { addresses, failures })
   }
 
   #share<T>(key: string, seed: string, start: () => Promise<T>): Promise<T> {
@@ -297,18 +309,18 @@ export class Seeds {
   /** A node that has been a member before receives the user events that it has missed. */
   async #join(address: string, peer: PeerId): Promise<void> {
     const startedAt = this.#host.now()
-    const replay = this.former.members.size > 0 && !this.#hasJoined
+    const replay = this.former.size > 0 && !this.#hasJoined
     const failure = await this.#context.joiner.joinPeer(peer, { replay })
-    const status = failure === undefined ? 'member' : failure.refused ? 'absent' : (failure.cause ?? 'unusable')
+    const status = failure === undefined ? 'member' : failure.refused ? 'absent' : (failure.cause ?? 'locked')
     const reason = status === 'self' ? undefined : failure?.reason
-    this.#startup?.onOutcome({ address, status, ...(reason !== undefined && { reason }) }, startedAt)
+    this.#startup?.seeds.onOutcome({ address, status, ...(reason !== undefined && { reason }) }, startedAt)
   }
 
   /** The address of a former member may now belong to another cluster. A snapshot of Serf may have host names. */
   async #rejoin(address: string): Promise<void> {
     const { swim, settings, run } = this.#context
     const { host, port } = parseAddress(address)
-    const isKnown = ({ node }: MemberView): boolean => node === settings.name || this.former.members.has(node)
+    const isKnown = ({ node }: MemberView): boolean => node === settings.name || this.former.has(node)
     for (const peer of await this.#host.network.resolve(host, port).catch(() => []))
       run(() =>
         swim.layer.pull(peer, (theirs) => {
@@ -324,7 +336,8 @@ export class Seeds {
     const pull = (): void => {
       const startedAt = this.#host.now()
       const shouldMerge = (theirs: readonly MemberView[]): boolean => {
-        this.#host.defer(() => this.#startup?.onAnswer(address, startedAt))
+        this.#host.defer(() => this.#startup?.seeds.onAnswer(address, startedAt))
+        this.#host.defer(() => run(() => this.#syncRestarted(theirs)))
         return !this.#isStopped && !theirs.some((member) => member.peer === self && isLive(member))
       }
       if (!this.#isStopped) run(() => swim.layer.pull(peer, shouldMerge))
@@ -334,13 +347,23 @@ export class Seeds {
     else run(() => swim.layer.ping(peer, () => this.#host.defer(pull)))
   }
 
+  /**
+   * Seeds that restart together join only each other, and take the incarnations of their predecessors again. This node would ignore
+   * their gossip, so it shows them the old records, which they then refute.
+   */
+  #syncRestarted(theirs: readonly MemberView[]): void {
+    const { layer } = this.#context.swim
+    const restarted = theirs.filter(({ node, meta }) => instanceIn(layer.find(node)?.meta ?? meta) !== instanceIn(meta))
+    for (const { node, peer } of restarted.slice(0, MAX_ADDRESSES)) if (node !== layer.node) layer.syncWith(peer)
+  }
+
   /** Joins a member that has found this node. That lets a restarted node rejoin without seeds. */
   #joinMember(member: PeerId): void {
     const now = this.#host.now()
     this.#startup?.onFound()
     if (now < this.#nextJoinAt) return
     this.#nextJoinAt = now + this.#context.settings.swim.probeIntervalMs
-    const replay = this.former.members.size > 0 && !this.#hasJoined
+    const replay = this.former.size > 0 && !this.#hasJoined
     this.#host.defer(() => void this.#context.joiner.joinPeer(member, { replay }))
   }
 

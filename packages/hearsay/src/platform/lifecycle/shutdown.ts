@@ -123,14 +123,16 @@ export class Shutdown {
       problems: this.problems,
       isSafe: () => this.#hasLeft,
       subscribe: (stop) => {
-        // The node's `leave()` then rejects, which makes the exit code 1.
-        this.#lifecycle.onViolation = () => void Promise.resolve('violated invariant').then(stop)
+        this.#lifecycle.onFailure = (cause) => {
+          process.exitCode = 1
+          void Promise.resolve(cause).then(stop)
+        }
       },
       stop: (cause) => this.drain(cause).then(complete),
     })
     const dispose = (): void => {
       removeHandlers()
-      this.#lifecycle.onViolation = undefined
+      this.#lifecycle.onFailure = undefined
       if (this.#stages.drain === undefined) this.servers.dispose()
     }
     // If the node has closed by itself, the servers still have to drain.

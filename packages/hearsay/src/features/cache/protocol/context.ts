@@ -20,8 +20,6 @@ export interface InvalidationNode {
   readonly clock: () => number
   /** Returns true if this node has joined its cluster and no member runs an incompatible version of this protocol. */
   readonly isReady: () => boolean
-  /** Returns whether a peer is on this node's host, so that no firewall can be between them. */
-  readonly isLocal: (peer: PeerId) => boolean
   /**
    * How long to wait for a failed member to return, in milliseconds. The timeout applies only on the majority side of a
    * partition.

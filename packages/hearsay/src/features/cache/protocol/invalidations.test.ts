@@ -18,7 +18,7 @@ function setUp() {
     locationOf: () => ({ region: '', zone: '' }),
   } as unknown as InvalidationNode['peers']
   const node = { instance: 20, peers, clock: () => env.now(), isReady: () => true, failedTimeoutMs: 1000 }
-  const layer = new Invalidations(env, { ...node, isLocal: () => true })
+  const layer = new Invalidations(env, node)
   const member = {
     node: 'b',
     peer: PEER,

@@ -26,7 +26,7 @@ const MAX_EARLY_BATCHES = 256
  * about 250 reports a second.
  */
 const REPORT_MS = { min: 1000, perMember: 4 }
-/** How often a node probes a failed member. It probes one member at a time. */
+/** How often the coordinator probes a failed member. It probes one member at a time. */
 const PROBE_INTERVAL_MS = 2000
 /** How long a member counts as leaving after it has sent its final batch. */
 const MAX_LEAVE_MS = 30_000
@@ -42,9 +42,9 @@ interface FailedMember extends ViewMember {
   /**
    * The deadline for a probe to show that the member has stopped. If a probe does so in time, this node stops waiting
    * for the member. After the deadline, a probe is not enough, because the member might have admitted unknown nodes
-   * behind a partition. A member on another host that refuses in time has no deadline: the wait ends when it restarts.
+   * behind a partition.
    */
-  silentAt: number
+  readonly silentAt: number
   probedAt: number
   /** Whether another process has taken the member's name. */
   isReplaced: boolean
@@ -148,16 +148,12 @@ export class Invalidations implements Layer<InvalidationMessage> {
   }
 
   /**
-   * Called when a failed member refuses a connection. On this node's host, that shows that the member's process has
-   * stopped, so this node tells all members. Any other refusal may come from a firewall.
+   * Called when a failed member refuses a connection. The refusal shows that the member's process has stopped, so this
+   * node tells all members.
    */
   onRefused(peer: PeerId): void {
     for (const member of this.#failed) {
       if (member.peer !== peer || member.isStopped) continue
-      if (!this.#node.isLocal(peer)) {
-        if (this.#env.now() < member.silentAt) member.silentAt = Number.POSITIVE_INFINITY
-        continue
-      }
       this.#send(this.#batch({ items: [], stopped: member.instance }), this.#node.clock(), this.#view.members.keys())
       this.#onStopped((other) => other === member)
     }
@@ -349,11 +345,9 @@ export class Invalidations implements Layer<InvalidationMessage> {
       for (const { name } of expired) this.#env.emit({ type: 'expired', name })
       this.#release((member) => expired.has(member))
     }
-    const running = [...this.#failed].filter(
-      ({ isStopped, peer, silentAt }) =>
-        !isStopped && (this.#node.isLocal(peer) || (now < silentAt && Number.isFinite(silentAt))),
-    )
-    if (running.length === 0 || now - this.#probedAt < PROBE_INTERVAL_MS) return
+    const running = [...this.#failed].filter(({ isStopped }) => !isStopped)
+    if (running.length === 0 || now - this.#probedAt < PROBE_INTERVAL_MS || this.watermark.coordinator !== undefined)
+      return
     const next = running.reduce((a, b) => (b.probedAt < a.probedAt ? b : a))
     next.probedAt = this.#probedAt = now
     this.#env.emit({ type: 'probe', peer: next.peer })

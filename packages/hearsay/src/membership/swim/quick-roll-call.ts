@@ -1,0 +1,92 @@
+import type { PeerId } from '../../core/env.ts'
+import { type SwimContext, TIMER } from './context.ts'
+import type { Row } from './members.ts'
+import { type IndirectPing, type Ping, type StreamPing, SWIM_TAGS } from './messages.ts'
+import type { StateRules } from './rules.ts'
+
+/** Up to this size, one machine can have so many of the members that too few remain to confirm a suspicion. */
+export const MAX_SMALL_CLUSTER = 16
+
+/** A member that has not answered yet. */
+interface Absentee {
+  readonly node: string
+  readonly incarnation: number
+  readonly sequence: number
+  calls: number
+}
+
+/**
+ * Detects a silent machine in a small cluster, where the members that should confirm a suspicion may be silent too. At each new
+ * suspicion, this node pings all members. It keeps pinging the silent ones, directly and through those that have answered, and
+ * declares them dead after the pause tolerance. If nobody answers, it gossips no verdict, because it may itself be cut off (see docs/decisions/0025).
+ */
+export class QuickRollCall {
+  readonly #context: SwimContext
+  readonly #rules: StateRules
+  readonly #nextSequence: () => number
+  readonly #absent = new Map<PeerId, Absentee>()
+  /** The number of rounds since the roll call began, or 0 if none is running. */
+  #rounds = 0
+
+  constructor(context: SwimContext, rules: StateRules, nextSequence: () => number) {
+    this.#context = context
+    this.#rules = rules
+    this.#nextSequence = nextSequence
+  }
+
+  onSuspicion(): void {
+    const { table } = this.#context
+    for (const row of this.#context.sample(MAX_SMALL_CLUSTER, (other) => table.isLive(other))) {
+      const { node, peer, incarnation } = table.view(row)
+      if (!this.#absent.has(peer))
+        this.#absent.set(peer, { node, incarnation, sequence: this.#nextSequence(), calls: 0 })
+    }
+    if (this.#rounds === 0) this.onTimer()
+  }
+
+  /** Any message is an answer, because an overloaded node might read the ack too late. */
+  onTraffic(from: PeerId): void {
+    this.#absent.delete(from)
+  }
+
+  onAck(sequence: number): void {
+    for (const [peer, absentee] of this.#absent) if (absentee.sequence === sequence) this.#absent.delete(peer)
+  }
+
+  onTimer(): void {
+    const { env, table, options, toleranceMs, leaving, live, node: from } = this.#context
+    // The observers can judge a single suspect.
+    const isSingle = ++this.#rounds === 2 && this.#absent.size === 1 && live >= 4
+    if (isSingle || leaving || toleranceMs === 0) this.#absent.clear()
+    for (const [peer, absentee] of [...this.#absent]) {
+      const { node, incarnation, calls } = absentee
+      const row = table.find(node)
+      const lastCallMs = (calls - 1) * options.probeTimeoutMs
+      const isSame = table.isLiveUpTo(row, incarnation) && table.peer(row) === peer
+      if (!isSame || lastCallMs >= toleranceMs) this.#absent.delete(peer)
+      else this.#call(row, absentee)
+      // The accusation lets a member refute that only gossip reaches.
+      if (isSame && lastCallMs >= toleranceMs)
+        this.#rules.onDead({ tag: SWIM_TAGS.dead, incarnation, node, from }, row, table.alive > 1)
+      else if (isSame && calls >= 3 && table.isAlive(row))
+        this.#rules.accuse({ tag: SWIM_TAGS.suspect, incarnation, node, from })
+    }
+    if (this.#absent.size === 0) this.#rounds = 0
+    else env.setTimer(options.probeTimeoutMs, TIMER.rollCall, 0)
+  }
+
+  #call(row: Row, absentee: Absentee): void {
+    const { env, table, options, transports, node: sourceNode } = this.#context
+    const target = table.peer(row)
+    const fields = { sequence: absentee.sequence, node: absentee.node, source: env.self, sourceNode }
+    env.send(target, { ...fields, tag: SWIM_TAGS.ping } as Ping, transports.channelTo(target))
+    if (absentee.calls++ === 0) return
+    const isPresent = (other: Row): boolean => table.isAlive(other) && !this.#absent.get(table.peer(other))?.calls
+    const request: IndirectPing = { ...fields, tag: SWIM_TAGS.indirectPing, target, nack: false }
+    for (const helper of this.#context.sample(options.indirectChecks, isPresent))
+      env.send(table.peer(helper), request, transports.channelTo(table.peer(helper)))
+    const isLast = (absentee.calls - 1) * options.probeTimeoutMs >= options.pauseToleranceMs
+    if (options.streamPing && (absentee.calls === 2 || isLast))
+      env.send(target, { ...fields, tag: SWIM_TAGS.streamPing, expectsReply: true } as StreamPing, 'stream')
+  }
+}

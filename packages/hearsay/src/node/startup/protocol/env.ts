@@ -1,0 +1,92 @@
+import type { SwimOptions } from '../../../membership/swim/options.ts'
+
+/** The states of a node's start-up. See README.md. */
+export type State = 'waiting' | 'candidate' | 'conflict' | 'joining' | 'ready'
+
+/** The result of contacting a seed. See README.md. */
+export interface Outcome {
+  readonly address: string
+  readonly status: 'self' | 'member' | 'absent' | 'foreign' | 'silent' | 'locked' | 'pending'
+  /** Why it could not be joined. */
+  readonly reason?: string
+}
+
+/** The inputs that a node has before it starts. */
+export interface StartupOptions {
+  /** This node's address. */
+  readonly self: string
+  /** The entries of `join`. A source that announces this node finds the others, and may make it a seed. */
+  readonly seeds: readonly { readonly text: string; readonly isAnnounced: boolean; readonly listsSelf: boolean }[]
+  /** The members of the snapshot: their addresses by name. */
+  readonly former: ReadonlyMap<string, string>
+  /** Whether the node has the `partition` option. */
+  readonly hasQuorum: boolean
+  /** From {@link graceOf}, or 0 if no member of a running cluster can be looking for this node. */
+  readonly graceMs: number
+  readonly swim: Pick<SwimOptions, 'pauseToleranceMs' | 'probeIntervalMs'>
+}
+
+/** The world around `Startup` and `SeedWatcher`. No method calls back before it has returned. */
+export interface StartupEnv {
+  /** A monotonic clock that stands still while the process is paused and cannot respond. */
+  now(): number
+  random(): number
+  schedule(delayMs: number, action: () => void): () => void
+  liveCount(): number
+  /** The number of machines on which this node and the live members run. */
+  machines(): number
+  isAlive(address: string): boolean
+  /** Resolves a seed. Leads to `SeedWatcher.onAddresses()` and `SeedWatcher.onLookup()`. */
+  lookUp(seed: number, purpose: 'join' | 'watch'): void
+  /** Leads to `SeedWatcher.onOutcome()`. */
+  join(address: string): void
+  /** Joins an address, if the cluster there knows this node or one of its former members. */
+  rejoin(address: string): void
+  /** Exchanges member lists with a member, by default a random one. */
+  sync(address?: string): void
+  /** Pings an address. If it answers, calls `SeedWatcher.onAnswer()`, and joins it unless it lists this node. */
+  probe(address: string): void
+  invite(address: string, name: string): void
+  onSeedsTried(): void
+  /** @param hasFounded - Whether this node has started the cluster. */
+  onReady(hasFounded: boolean): void
+  /** Called with the former members that a restart of the whole cluster has not brought back. */
+  onMissing(members: readonly (readonly [name: string, address: string])[]): void
+  /** Called when all seeds have been tried again, and the node has waited for long enough to say why. */
+  onStalled(): void
+}
+
+/**
+ * Returns how long a node waits before it starts a cluster. A member that is looking for the node may be paused for the whole
+ * tolerance, and then needs a tick and a round trip.
+ */
+export function graceOf({ pauseToleranceMs, probeIntervalMs }: StartupOptions['swim']): number {
+  return Math.max(pauseToleranceMs, probeIntervalMs) + probeIntervalMs
+}
+
+/** Named timers. Setting one replaces the timer with the same name. */
+export class Timers<Name extends string> {
+  isStopped = false
+  readonly #env: StartupEnv
+  readonly #cancels = new Map<Name, () => void>()
+
+  constructor(env: StartupEnv) {
+    this.#env = env
+  }
+
+  has(name: Name): boolean {
+    return this.#cancels.has(name)
+  }
+
+  set(name: Name, delayMs: number, action: () => void): void {
+    if (this.isStopped) return
+    this.#cancels.get(name)?.()
+    const fire = (): unknown => this.#cancels.delete(name) && action()
+    this.#cancels.set(name, this.#env.schedule(delayMs, fire))
+  }
+
+  stop(): void {
+    this.isStopped = true
+    for (const cancel of this.#cancels.values()) cancel()
+  }
+}

@@ -1,0 +1,273 @@
+import { randomFloat, sampleItems, shuffle } from 'hearsay-common'
+import { invariant } from '../../../core/invariant.ts'
+import { graceOf, type Outcome, type StartupEnv, type StartupOptions, type State, Timers } from './env.ts'
+
+/** The most addresses that are taken from one source, or tried at once. Any member returns the whole member list. */
+export const MAX_ADDRESSES = 100
+/** How many seeds or former members a node contacts at a time while it searches. */
+const BATCH = 3
+/** The longest delay between two rounds. */
+const MAX_RETRY_MS = { alone: 15_000, member: 30_000 } as const
+/** How many members look for a missing seed per tick, on average: while a restart is likely, and later. */
+const WATCHERS = { recent: 8, later: 3, recentMs: 300_000 } as const
+/** For how long the members that have left are invited back, and how many of the latest. */
+const DEPARTED = { forMs: 120_000, max: 8 } as const
+
+/** The result of the latest lookup of a seed. */
+interface Lookup {
+  readonly addresses: readonly string[]
+  /** The names that did not resolve. */
+  readonly failures: readonly Outcome[]
+}
+
+/** The part of a node's start-up that its {@link SeedWatcher} needs. */
+export interface SeedWatcherOwner {
+  readonly state: State
+  readonly hasCluster: boolean
+  readonly isSeed: boolean
+  onRound(): void
+  /** Called when a lookup or a join has ended. */
+  onProgress(): void
+}
+
+/** Keeps joining a node's seeds and its former members, and looks for seeds that restart, for as long as the node runs. */
+export class SeedWatcher {
+  readonly #env: StartupEnv
+  readonly #options: StartupOptions
+  readonly #owner: SeedWatcherOwner
+  readonly #tickMs: number
+  readonly #random = (): number => this.#env.random()
+  readonly #timers: Timers<'retry' | 'watch'>
+  readonly #lookups: Lookup[]
+  readonly #outcomes = new Map<string, Outcome>()
+  /** When the oldest join of an address began that has not ended. */
+  readonly #joiningSince = new Map<string, number>()
+  /** When a member last answered at an address. A seed behind NAT or a load balancer is never a member's address. */
+  readonly #answeredAt = new Map<string, number>()
+  /** The former members' addresses, in the order in which they will be tried. */
+  readonly #former: string[]
+  /** The seeds that count as members, but have not answered since their connection broke. */
+  readonly #disconnected = new Set<string>()
+  #departed: { readonly name: string; readonly address: string; readonly until: number }[] = []
+  #retryMs: number
+  #lostAt = Number.NEGATIVE_INFINITY
+  /** Whether the current round, and the next one, also join the seeds that are members. */
+  #forces = { current: true, next: true }
+  #wasAlone = true
+
+  constructor(env: StartupEnv, options: StartupOptions, owner: SeedWatcherOwner) {
+    this.#env = env
+    this.#options = options
+    this.#retryMs = this.#tickMs = options.swim.probeIntervalMs / 2
+    this.#owner = owner
+    this.#timers = new Timers(env)
+    this.#lookups = options.seeds.map(({ text }) => ({ addresses: [], failures: [pending(text)] }))
+    this.#former = [...new Set(options.former.values())]
+    shuffle(this.#former, this.#random) // so that nodes that restart together do not all contact the same members
+  }
+
+  /** The latest outcome for each address of each seed. */
+  get outcomes(): Outcome[] {
+    const { self, seeds } = this.#options
+    const overdueAt = this.#env.now() - 4 * this.#tickMs
+    const outcomeAt = (address: string): Outcome => {
+      const status = address === self ? 'self' : this.#env.isAlive(address) && 'member'
+      const last = this.#outcomes.get(address) ?? pending(address)
+      // A seed has gone silent if its join is overdue, even if it has refused one before, or gossip says that it is alive.
+      const isOverdue = !this.#owner.hasCluster && (this.#joiningSince.get(address) ?? Infinity) < overdueAt
+      if (isOverdue && (status || last.status === 'absent')) return pending(address)
+      return status ? { address, status } : last
+    }
+    return this.#lookups.flatMap(({ addresses, failures }, seed) =>
+      [...addresses, ...(seeds[seed]?.listsSelf === true ? [self] : [])].map(outcomeAt).concat(failures),
+    )
+  }
+
+  /** Whether some seed leads to no live member. */
+  get hasMissingSeed(): boolean {
+    return this.#watchedSeeds().some(({ isRunning }) => !isRunning)
+  }
+
+  stop(): void {
+    this.#timers.stop()
+  }
+
+  /** Starts a round: joins every seed that is not a member. Rounds overlap, so a slow seed delays no other. */
+  retry(): void {
+    const env = this.#env
+    const isAlone = env.liveCount() <= 1
+    if (this.#timers.isStopped) return
+    if (isAlone && !this.#wasAlone) this.#retryMs = this.#tickMs
+    this.#wasAlone = isAlone
+    this.#forces = { current: this.#forces.next, next: false }
+    this.#owner.onRound()
+    this.#retryAfter(this.#retryMs)
+    const maxMs =
+      this.#owner.state === 'conflict' ? graceOf(this.#options.swim) : MAX_RETRY_MS[isAlone ? 'alone' : 'member']
+    this.#retryMs = Math.min(2 * this.#retryMs, maxMs)
+    for (const seed of this.#lookups.keys()) env.lookUp(seed, 'join')
+    if (isAlone || this.#owner.state !== 'ready') this.rejoin(BATCH)
+    this.#watch()
+  }
+
+  /** Starts the next round almost at once, and resets the backoff. */
+  retrySoon(): void {
+    this.#retryAfter((this.#retryMs = this.#tickMs / 4))
+  }
+
+  /** Contacts the next members of the snapshot. */
+  rejoin(count: number): void {
+    const batch = this.#former.splice(0, count)
+    this.#former.push(...batch)
+    for (const address of batch) if (!this.#env.isAlive(address)) this.#env.rejoin(address)
+  }
+
+  /** Call it as soon as a lookup has found some addresses. */
+  onAddresses(addresses: readonly string[], purpose: 'join' | 'watch'): void {
+    const env = this.#env
+    const others = this.#timers.isStopped ? [] : addresses.filter((address) => address !== this.#options.self)
+    const isNew = (address: string): boolean => !this.#isListed(address) && !this.#isConnected(address)
+    if (purpose === 'watch')
+      return sampleItems(others.filter(isNew), BATCH, this.#random).forEach((address) => env.probe(address))
+    const dependsOnSeeds = !this.#owner.hasCluster && !this.#owner.isSeed
+    for (const address of others) {
+      if (this.#forces.current || !env.isAlive(address)) {
+        this.#joiningSince.set(address, this.#joiningSince.get(address) ?? env.now())
+        env.join(address)
+      } else if (dependsOnSeeds) env.sync(address) // a join would also be announced to the whole cluster
+    }
+  }
+
+  /** Call it when a lookup has ended. */
+  onLookup(seed: number, lookup: Lookup): void {
+    this.#lookups[seed] = lookup
+    const listed = new Set(this.#lookups.flatMap(({ addresses }) => addresses))
+    if (this.#outcomes.size + this.#answeredAt.size > 4 * MAX_ADDRESSES * this.#lookups.length)
+      for (const known of [this.#outcomes, this.#answeredAt])
+        for (const address of known.keys()) if (!listed.has(address)) known.delete(address)
+    this.#owner.onProgress()
+    this.#watch()
+  }
+
+  /** @param startedAt - When the join began. */
+  onOutcome(outcome: Outcome, startedAt: number): void {
+    const { address, status } = outcome
+    this.#joiningSince.delete(address)
+    // A cluster that has refused this node's key is still there while it is silent.
+    if (status !== 'silent' || this.#outcomes.get(address)?.status !== 'locked') this.#outcomes.set(address, outcome)
+    if (status === 'member' || status === 'self') this.#answeredAt.set(address, startedAt)
+    this.#owner.onProgress()
+    this.#watch()
+  }
+
+  /** Call it when a probed address has sent its member list. */
+  onAnswer(address: string, startedAt: number): void {
+    this.#disconnected.delete(address)
+    this.#answeredAt.set(address, Math.max(startedAt, this.#answeredAt.get(address) ?? startedAt))
+    if (!this.#owner.hasCluster && !this.#timers.isStopped) this.#env.join(address)
+  }
+
+  onMemberList(address: string): void {
+    this.#joiningSince.delete(address)
+  }
+
+  /** Call it when another node claims this node's name. The members admit this node only if it joins again. */
+  onNameClaimed(): void {
+    if (this.#forces.next || this.#lookups.length === 0) return
+    this.#forces.next = true
+    if (this.#owner.hasCluster) this.#retryAfter(graceOf(this.#options.swim))
+  }
+
+  /** Call it when a member is suspected or gone. */
+  onMemberLost(): void {
+    this.#lostAt = this.#env.now()
+    this.#watch()
+    if (this.#owner.hasCluster) return
+    // A seed that was waiting too may have found the cluster just before it went silent.
+    for (const { address, status } of this.#outcomes.values())
+      if (status === 'member' && !this.#env.isAlive(address) && this.#outcomes.delete(address)) this.retrySoon()
+  }
+
+  /** A seed can crash and restart before any probe of the failure detector reaches it. */
+  onConnectionLost(address: string): void {
+    if (!this.#isListed(address)) return
+    this.#disconnected.add(address)
+    this.onMemberLost()
+  }
+
+  /** A member that has left is invited back, because a deploy may have made it the new seed. */
+  onMemberLeft(name: string, address: string): void {
+    const until = this.#env.now() + DEPARTED.forMs
+    this.#departed = [...this.#departed, { name, address, until }].slice(-DEPARTED.max)
+    this.#watch()
+  }
+
+  /** Call it when a member has been removed from the member list. */
+  forget(name: string, address: string): void {
+    this.#disconnected.delete(address)
+    this.#departed = this.#departed.filter((member) => member.name !== name && member.address !== address)
+  }
+
+  checkInvariants(): void {
+    invariant(this.#lookups.length === 0 || this.#timers.has('retry'), 'a node keeps trying its seeds')
+  }
+
+  #watch(): void {
+    if (!this.#timers.has('watch') && this.#lookups.length + this.#departed.length > 0)
+      this.#timers.set('watch', this.#tickMs, () => this.#onTick())
+  }
+
+  /** Pings are cheaper than rounds. The ticks end when all seeds are members, and no member has left. */
+  #onTick(): void {
+    const env = this.#env
+    const now = env.now()
+    if (this.#owner.state !== 'ready') {
+      const joined = this.outcomes.flatMap(({ address, reason }) => (reason === undefined ? address : []))
+      const others = this.#lookups.flatMap(({ addresses }) => addresses).filter((address) => !joined.includes(address))
+      for (const address of sampleItems(others, BATCH, this.#random)) env.probe(address)
+      return this.#watch()
+    }
+    const isRecent = now < this.#lostAt + WATCHERS.recentMs
+    const rank = randomFloat(this.#random) * env.liveCount()
+    const watched = this.#watchedSeeds()
+    const missing = watched.filter(({ isRunning }) => !isRunning)
+    const absent = watched.flatMap((seed) => seed.absent)
+    this.#departed = this.#departed.filter(({ until }) => until > now)
+    if (rank < WATCHERS.later) for (const { name, address } of this.#departed) env.invite(address, name)
+    if (rank < (isRecent ? WATCHERS.recent : WATCHERS.later)) {
+      // A seed may return at a new address. That is worth a lookup per tick only while it is likely, or no other seed runs.
+      if (isRecent || missing.length === watched.length)
+        for (const { seed } of sampleItems(missing, BATCH, this.#random)) env.lookUp(seed, 'watch')
+      for (const address of sampleItems(absent, BATCH, this.#random)) env.probe(address)
+    }
+    if (missing.length + absent.length + this.#departed.length > 0) this.#watch()
+  }
+
+  /** A member that has left may still answer for a while, so only a later answer shows that a seed is staying. */
+  #watchedSeeds(): { seed: number; isRunning: boolean; absent: string[] }[] {
+    const { self, seeds, swim } = this.#options
+    const leftAt = this.#lostAt + 3 * graceOf(swim)
+    return this.#lookups.flatMap(({ addresses }, seed) => {
+      if (seeds[seed]?.isAnnounced !== false || addresses.join() === self) return []
+      const others = addresses.filter((address) => address !== self)
+      const absent = others.filter((one) => !this.#isConnected(one) && (this.#answeredAt.get(one) ?? leftAt) <= leftAt)
+      return { seed, isRunning: absent.length < others.length, absent }
+    })
+  }
+
+  #isListed(address: string): boolean {
+    return this.#lookups.some(({ addresses }) => addresses.includes(address))
+  }
+
+  #isConnected(address: string): boolean {
+    return this.#env.isAlive(address) && !this.#disconnected.has(address)
+  }
+
+  #retryAfter(delayMs: number): void {
+    this.#timers.set('retry', delayMs * (0.75 + randomFloat(this.#random) / 2), () => this.retry())
+  }
+}
+
+function pending(address: string): Outcome {
+  return { address, status: 'pending', reason: 'has not answered yet' }
+}
