@@ -124,7 +124,14 @@ export async function openNode<const P extends readonly AnyPlugin[] = []>(
     plugins: [
       processWarnings(),
       loopbackWarning(),
-      ...(isLoopbackHost(advertise.host) ? [] : [addressGuard(advertise.host)]),
+      ...(isLoopbackHost(advertise.host)
+        ? []
+        : [
+            addressGuard(
+              advertise.host,
+              seeds.map((seed) => seed.host),
+            ),
+          ]),
       ...(secret?.plugins ?? []),
       ...(isMarked ? [membersMarker(bind)] : []),
       ...plugins,
@@ -150,22 +157,25 @@ function loopbackWarning(): Plugin {
 
 /**
  * Returns a plugin that stops the node if its machine has traded the advertised address for another. The node's own connections
- * would otherwise keep it a member, although nothing answers at that address. A restart picks the new one.
+ * would otherwise keep it a member, although nothing answers at that address. A restart picks the new one. The same goes for a
+ * node that has started before its machine had the address that `seeds` lists.
  */
-function addressGuard(advertised: string): Plugin {
+function addressGuard(advertised: string, seeds: readonly string[]): Plugin {
   const before = localHosts()
   const isNew = (ip: string): boolean =>
     !before.includes(ip) && isIP(ip) === isIP(advertised) && !/^(169\.254|fe80)/.test(ip)
   return {
     name: 'address-guard',
-    setup({ node, onEvent, warn }) {
-      onEvent(({ type }) => {
+    setup(context) {
+      context.onEvent(({ type }) => {
         if ((type !== 'health' && type !== 'transport') || !before.includes(advertised)) return
         const now = localHosts()
-        if (now.includes(advertised) || !now.some(isNew)) return
-        const message = `this machine's address has changed from ${advertised} to ${now.find(isNew)}, so the node stops: start it again`
-        warn({ code: 'ERR_NO_ADVERTISE', message, cause: new HearsayError('ERR_NO_ADVERTISE', message) })
-        const { onFailure = () => void node.close() } = lifecycleOf(node)
+        const isListedInstead = (ip: string): boolean => seeds.includes(ip) && !seeds.includes(advertised)
+        const next = now.find((ip) => isNew(ip) && (!now.includes(advertised) || isListedInstead(ip)))
+        if (next === undefined) return
+        const message = `this machine's address has changed from ${advertised} to ${next}, so the node stops: start it again`
+        context.warn({ code: 'ERR_NO_ADVERTISE', message, cause: new HearsayError('ERR_NO_ADVERTISE', message) })
+        const { onFailure = () => void context.node.close() } = lifecycleOf(context.node)
         onFailure('changed address')
       })
       return {}

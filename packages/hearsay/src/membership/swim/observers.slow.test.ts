@@ -123,6 +123,19 @@ describe('the pause tolerance', () => {
   })
 })
 
+it.each([1, 2, 3])(
+  'keeps the pause tolerance for half of the members, just after UDP was blocked (%i)',
+  async (seed) => {
+    const net = virtualNetwork({ seed })
+    const nodes = await net.createCluster(6)
+    await net.advance(15_000 + 377 * seed)
+    net.drop('udp')
+    for (const node of nodes.slice(3)) net.block(node, 3900)
+    await net.advance(5000)
+    expect(nodes.flatMap((node) => node.members()).filter(({ status }) => status !== 'alive')).toEqual([])
+  },
+)
+
 describe('a partition that heals just after a verdict', () => {
   it.each([
     { members: 3, minority: 1, strict: false },

@@ -1,7 +1,7 @@
 import type { PeerId } from '../../core/env.ts'
 import { type SwimContext, TIMER } from './context.ts'
 import type { Row } from './members.ts'
-import { type IndirectPing, type Ping, type StreamPing, SWIM_TAGS } from './messages.ts'
+import { type IndirectPing, type StreamPing, SWIM_TAGS } from './messages.ts'
 import type { StateRules } from './rules.ts'
 
 /** Up to this size, one machine can have so many of the members that too few remain to confirm a suspicion. */
@@ -79,7 +79,7 @@ export class QuickRollCall {
     const { env, table, options, transports, node: sourceNode } = this.#context
     const target = table.peer(row)
     const fields = { sequence: absentee.sequence, node: absentee.node, source: env.self, sourceNode }
-    env.send(target, { ...fields, tag: SWIM_TAGS.ping } as Ping, transports.channelTo(target))
+    env.send(target, { ...fields, tag: SWIM_TAGS.ping }, transports.channelTo(target))
     if (absentee.calls++ === 0) return
     const isPresent = (other: Row): boolean => table.isAlive(other) && !this.#absent.get(table.peer(other))?.calls
     const request: IndirectPing = { ...fields, tag: SWIM_TAGS.indirectPing, target, nack: false }

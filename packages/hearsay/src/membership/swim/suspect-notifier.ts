@@ -66,6 +66,13 @@ export class SuspectNotifier {
     env.send(peer, suspect, 'connection')
   }
 
+  /** A suspect that answers over TCP may not have got the datagram with its suspicion. */
+  onStreamAck(from: PeerId): void {
+    const { table } = this.#context
+    const row = table.alive === table.live ? NO_ROW : table.findPeer(from)
+    if (row !== NO_ROW && table.state(row) === 'suspect') this.sendOnConnection(row)
+  }
+
   /** Sends an `alive` message to a member that has reported this node as suspect or dead. */
   reply(to: PeerId): void {
     const { env, options, leaving, table, selfRow } = this.#context

@@ -456,6 +456,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
         this.#rollCall?.onAck(message.sequence)
         this.#admission?.onAck(message.sequence)
         this.#evidence.onStreamAck(message)
+        this.#notifier.onStreamAck(from)
         return this.#prober.onStreamAck(message)
       case SWIM_TAGS.pushPull:
         return this.#exchange.onPushPull(from, message)

@@ -185,6 +185,8 @@ describe('a durable folder', () => {
     expect((await openFlags(net, copy)).get('db')?.text).toBe('n')
     await net.advance(60_000)
     expect([namesOf(seed), namesOf(copy)]).toEqual([['n0'], ['copy']])
+    const returned = await net.restart(copy, { join: 'n0' })
+    await expect(openFlags(net, returned)).rejects.toMatchObject({ code: 'ERR_FOREIGN_CLUSTER' })
   })
 
   it('needs no operator if a single server gets a key and a second one, which starts first', async () => {

@@ -99,8 +99,10 @@ describe('a first node', () => {
 
   it('does not start a cluster if another seed has a different key', async () => {
     const net = dataNetwork()
-    await net.createNode({ name: 'b', key: new Uint8Array(16) })
+    const b = await net.createNode({ name: 'b', key: new Uint8Array(16) })
     const seen = watch(await net.createNode({ name: 'a', join: ['a', 'b'], key: new Uint8Array(16).fill(1) }))
+    await net.advance(60_000)
+    net.crash(b)
     await net.advance(60_000)
     expect(seen.isReady).toBe(false)
   })

@@ -1,7 +1,8 @@
-import { expect, it } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { dataNetwork } from '../../../../../test/support/data-node.ts'
 import { shardedMap } from '../../plugins.ts'
 import { virtualNetwork } from '../../testing/index.ts'
+import { VirtualHost } from '../../testing/virtual-host.ts'
 
 // regression: last-of-two-servers-cannot-restart
 it('starts the last of two servers after 30 seconds, and reports that until the other returns', async () => {
@@ -45,4 +46,17 @@ it.for([361_700, 370_000])('finds a first server without seeds that returns afte
   const returned = await net.restart(first)
   await net.settle(returned.ready())
   expect(returned.members()).toHaveLength(3)
+})
+
+it('finds a seed that restarts while the name servers fail', async () => {
+  const net = dataNetwork()
+  const join = ['a', 'b']
+  const [a] = [await net.createNode({ name: 'a', join }), await net.createNode({ name: 'b', join })]
+  await net.settle(a.ready())
+  const failing = vi.spyOn(VirtualHost.prototype, 'resolve').mockRejectedValue(new Error('EAI_AGAIN'))
+  onTestFinished(() => failing.mockRestore())
+  await net.settle(a.leave().then(() => net.sleep(5000)))
+  const restarted = await net.restart(a)
+  await net.settle(restarted.ready(), 3000)
+  expect(restarted.members()).toHaveLength(2)
 })

@@ -140,7 +140,9 @@ export class SeedWatcher {
 
   /** Call it when a lookup has ended. */
   onLookup(seed: number, lookup: Lookup): void {
-    this.#lookups[seed] = lookup
+    // While the name servers fail, the last addresses are the best guess.
+    const hasFailed = lookup.addresses.length === 0 && lookup.failures.some(({ status }) => status === 'silent')
+    this.#lookups[seed] = hasFailed ? { ...lookup, addresses: this.#lookups[seed]?.addresses ?? [] } : lookup
     const listed = new Set(this.#lookups.flatMap(({ addresses }) => addresses))
     if (this.#outcomes.size + this.#answeredAt.size > 4 * MAX_ADDRESSES * this.#lookups.length)
       for (const known of [this.#outcomes, this.#answeredAt])
@@ -153,8 +155,9 @@ export class SeedWatcher {
   onOutcome(outcome: Outcome, startedAt: number): void {
     const { address, status } = outcome
     this.#joiningSince.delete(address)
-    // A cluster that has refused this node's key is still there while it is silent.
-    if (status !== 'silent' || this.#outcomes.get(address)?.status !== 'locked') this.#outcomes.set(address, outcome)
+    // A cluster that has refused this node's key is still there while that seed is down.
+    if ((status !== 'silent' && status !== 'absent') || this.#outcomes.get(address)?.status !== 'locked')
+      this.#outcomes.set(address, outcome)
     if (status === 'member' || status === 'self') this.#answeredAt.set(address, startedAt)
     this.#owner.onProgress()
     this.#watch()
