@@ -280,7 +280,8 @@ function decodeRecord(key: string, record: Uint8Array): unknown {
   try {
     return decodeStructured(verified(record, key))
   } catch (cause) {
-    const advice = 'restore its folder from a backup, or move the folder away to start with an empty store'
+    const advice =
+      'restore its folder ("path", or .strong-store in the data directory of an agent) from a backup, or move the folder away to start with an empty store'
     throw new HearsayError('ERR_CORRUPT', `a record of the embedded store is damaged: ${advice}`, { cause })
   }
 }

@@ -23,7 +23,7 @@ const SLOW_LOOKUP_MS = 5000
 const MAX_LISTED_SEEDS = 5
 const ADVICE = {
   seeds:
-    'check that a seed is running and reachable, with the same key and label; if no cluster is running, start one on one node with `hearsay bootstrap` or node.bootstrap()',
+    'check that a seed is running and reachable, with the same key and label, and set portCount if it runs workers; if no cluster is running, start one on one node with `hearsay bootstrap` or node.bootstrap()',
   split:
     'if they are running, there are two clusters until you repair the network or the firewall; if they are gone for good, remove them from join',
   dns: 'a DNS name must also list the instances that are not ready yet',
