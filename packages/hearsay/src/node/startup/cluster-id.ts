@@ -1,4 +1,4 @@
-import { formatHostPort, hashText, parseAddress } from 'hearsay-common'
+import { formatHostPort, parseAddress } from 'hearsay-common'
 import type { Keyring } from '../../transport/keyring.ts'
 
 /** The low part of a cluster id is random. The high part is the second in which the cluster was started. */
@@ -110,16 +110,12 @@ export class ClusterId {
    * in a new cluster that it starts with the same key and label.
    */
   async admits(saved: ClusterStamp): Promise<boolean> {
-    let { id } = saved
-    if (this.hasMoved(saved)) await this.#context.joined()
-    // A cluster of Serf agents has no id.
-    if (this.hasMoved(saved) && this.value > 0 && this.value !== id) {
-      // All copies with the same new seeds get the same new id, so the original refuses them later.
-      id += 1 + ((hashText(this.#context.seeds().toSorted().join()) >>> 0) % (RANDOM_RANGE - 1))
-      const isOwn = this.value === id || this.#founders.has(this.value % RANDOM_RANGE)
-      if (!isOwn || this.replacedSince(saved) !== 'seeds') return false
+    if (this.hasMoved(saved)) {
+      await this.#context.joined()
+      const isNew = this.replacedSince(saved) === 'seeds' && this.#founders.has(this.value % RANDOM_RANGE)
+      if (this.value > 0 && this.value !== saved.id && !isNew) return false // a cluster of Serf agents has no id
     }
-    this.merge(id)
+    this.merge(saved.id)
     return true
   }
 
