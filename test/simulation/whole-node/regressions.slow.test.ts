@@ -13,6 +13,7 @@ it.for([
   [75, 'a node that has begun to leave acknowledges a write'],
   [135, 'a member from the snapshot has not returned'],
   [53, 'a new subscriber asks a member that has got an old message late'],
+  [270, 'a member resumes after all others have been replaced, and gossips them as alive'],
 ] as const)('seed %i: %s', async ([seed]) => {
   expect((await runPlan(planOf(seed))).failure).toBeUndefined()
 })

@@ -194,6 +194,7 @@ export const TIMER = {
   poll: 12,
   recheck: 13,
   rollCall: 14,
+  afterPause: 15,
 } as const
 
 /**

@@ -34,7 +34,8 @@ export class QuickRollCall {
     this.#nextSequence = nextSequence
   }
 
-  onSuspicion(): void {
+  /** Pings all members, apart from those that are being pinged already. */
+  start(): void {
     const { table } = this.#context
     for (const row of this.#context.sample(MAX_SMALL_CLUSTER, (other) => table.isLive(other))) {
       const { node, peer, incarnation } = table.view(row)
@@ -56,7 +57,7 @@ export class QuickRollCall {
   onTimer(): void {
     const { env, table, options, toleranceMs, leaving, live, node: from } = this.#context
     // The observers can judge a single suspect.
-    const isSingle = ++this.#rounds === 2 && this.#absent.size === 1 && live >= 4
+    const isSingle = ++this.#rounds === 2 && this.#absent.size === 1 && live >= 4 && table.alive < table.live
     if (isSingle || leaving || toleranceMs === 0) this.#absent.clear()
     for (const [peer, absentee] of [...this.#absent]) {
       const { node, incarnation, calls } = absentee
@@ -68,7 +69,7 @@ export class QuickRollCall {
       // The accusation lets a member refute that only gossip reaches.
       if (isSame && lastCallMs >= toleranceMs)
         this.#rules.onDead({ tag: SWIM_TAGS.dead, incarnation, node, from }, row, table.alive > 1)
-      else if (isSame && calls >= 3 && table.isAlive(row))
+      else if (isSame && calls >= 2 && table.isAlive(row))
         this.#rules.accuse({ tag: SWIM_TAGS.suspect, incarnation, node, from })
     }
     if (this.#absent.size === 0) this.#rounds = 0

@@ -143,7 +143,10 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
       this.#context,
       this.#gossip,
       this.#notifier,
-      (row) => this.#onSuspicion(row),
+      (row) => {
+        this.#prober.onSuspicion(row)
+        this.#callRoll()
+      },
       (row) => this.#evidence.onWitness(row),
       (row) => this.#suspectIfExited(row, true),
     )
@@ -481,6 +484,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     else if (kind === TIMER.finalCheck) this.#finalCheck(key)
     else if (kind === TIMER.poll) this.#onPollTimer(key)
     else if (kind === TIMER.rollCall) this.#quickRollCall?.onTimer()
+    else if (kind === TIMER.afterPause) this.#callRoll()
     else if (kind === TIMER.reclaim) this.#rules.onReclaimTimer(key)
     else this.#prober.onTimer(kind, key)
     if (kind === TIMER.probeTick) this.#advanceRollCall()
@@ -587,6 +591,8 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     if (options.notifySuspects && ms >= this.fatalPauseMs) {
       for (const row of this.#context.sample(options.gossipNodes, (other) => table.isLive(other)))
         this.#prober.ping(table.peer(row), table.node(row), () => {})
+      // This node is about to gossip members as alive that may have left meanwhile. Their old messages must not count as answers.
+      if (this.#isSmall) this.#context.env.setTimer(options.gossipIntervalMs / 2, TIMER.afterPause, 0)
     }
     if (ms >= options.probeTimeoutMs / 2) adjustHealth(this.#context, 1 + Math.floor(ms / options.probeIntervalMs))
   }
@@ -596,11 +602,10 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     return options.rollCall && toleranceMs > 0 && live <= MAX_SMALL_CLUSTER
   }
 
-  #onSuspicion(row: Row): void {
-    this.#prober.onSuspicion(row)
+  #callRoll(): void {
     if (!this.#isSmall) return
     this.#quickRollCall ??= new QuickRollCall(this.#context, this.#rules, () => this.#prober.nextSequence())
-    this.#quickRollCall.onSuspicion()
+    this.#quickRollCall.start()
   }
 
   #advanceRollCall(): void {

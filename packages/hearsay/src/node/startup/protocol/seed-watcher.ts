@@ -188,7 +188,8 @@ export class SeedWatcher {
     if (this.#owner.hasCluster) return
     // A seed that was waiting too may have found the cluster just before it went silent.
     for (const { address, status } of this.#outcomes.values())
-      if (status === 'member' && !this.#env.isAlive(address) && this.#outcomes.delete(address)) this.retrySoon()
+      if ((status === 'member' || status === 'absent') && !this.#env.isAlive(address) && this.#outcomes.delete(address))
+        this.retrySoon()
   }
 
   /** A seed can crash and restart before any probe of the failure detector reaches it. */
