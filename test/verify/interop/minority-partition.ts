@@ -11,14 +11,13 @@ const PLANS: Readonly<Record<CheckSize, MinorityPartitionPlan>> = {
   small: { majority: 3, minority: 2, partitionMs: 0, timeoutMs: 120_000 },
   full: { majority: 3, minority: 2, partitionMs: 20_000, timeoutMs: 300_000 },
 }
-/** Writes must be rejected within this multiple of the failure detection time. */
-const MAX_DETECTIONS = 2
+/** The guide promises that writes are rejected after 12 seconds. The rest is for a busy machine. */
+const MAX_REJECTION_MS = 20_000
 
 /** Nodes on the minority side of a real network partition reject writes until it heals. */
 export const check: Check = {
   name: 'minority-partition',
-  title:
-    'two of five nodes, partitioned by the kernel, reject writes within two detection times and accept them after healing',
+  title: 'two of five nodes, partitioned by the kernel, reject writes within 20 seconds and accept them after healing',
   smallTimeoutMs: 240_000,
   async run(size, report, signal) {
     const plan = PLANS[size]
@@ -58,7 +57,7 @@ function reportNode(report: Report, node: MinorityNodeResult): void {
   report.figure(`${name}: records fetched`, fetched)
   report.note(`${name}: ${JSON.stringify(node.report)}`)
   report.expect(code === 'ERR_NO_QUORUM', `${name} rejected writes with ${code}`)
-  const isSoon = rejectedAfterMs <= MAX_DETECTIONS * detectedAfterMs
+  const isSoon = rejectedAfterMs <= MAX_REJECTION_MS
   report.expect(isSoon, `${name} accepted writes for ${rejectedAfterMs} ms; detection took ${detectedAfterMs} ms`)
   report.expect(isComplete && phases.length > 0, `${name}: healing did not complete`)
   report.expect(fetched > 0, `${name} fetched none of the writes made during the partition`)

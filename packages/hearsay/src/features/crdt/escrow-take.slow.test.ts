@@ -167,3 +167,17 @@ describe('stranded rights', () => {
     expect(shops[1].value.take(30)).toEqual({ granted: true })
   })
 })
+
+it('sells the last units although all replicas keep asking for them in turn', async () => {
+  const net = dataNetwork()
+  const stocks = (await net.createCluster(5)).map((node) => node.crdt('tickets', Stock).value)
+  await net.advance(3000)
+  stocks[4]?.add(4)
+  await net.advance(1000)
+  for (const stock of stocks) {
+    net.setInterval(() => stock.take(10).granted || stock.take(1), 250)
+    await net.advance(50)
+  }
+  await net.advance(10_000)
+  expect(stocks.map(({ value }) => value)).toEqual([0, 0, 0, 0, 0])
+})

@@ -70,6 +70,8 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
   /** The replicas that did not respond to a request for rights. */
   readonly #unresponsive = new Set<string>()
   #requestedAtMs = Number.NEGATIVE_INFINITY
+  /** When units last arrived from another replica. */
+  #receivedAtMs = Number.NEGATIVE_INFINITY
   #cachedTotals: Totals = { version: -1, value: 0, holders: [], sellable: 0 }
 
   constructor(context: ReplicaContext<EscrowLedger>, owner: string) {
@@ -314,6 +316,7 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
     const incarnation = plus(state.suspectedIncarnation(self), 1)
     let account = incarnation > current.incarnation ? { ...current, incarnation } : current
     account = completeTransfers(state, self, acceptTransfers(state, self, account))
+    if (account.balance > current.balance) this.#receivedAtMs = this.context.clock.wallMs
     account = this.#answerRequests(this.review(account))
     this.#write(handOver(state, self, volunteer(state, account)))
     const tombstones = removalDelta(state)
@@ -349,12 +352,17 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
   #answerRequests(before: EscrowAccount): EscrowAccount {
     if (before.isLeaving) return before // a request may be older than its sender's crash, so only volunteers get units
     const { state, replica: self } = this.context
+    // Units that have just arrived stay for the caller's retry. Replicas that poll would otherwise pass the last ones around forever.
+    const kept = Math.abs(this.context.clock.wallMs - this.#receivedAtMs) < REQUEST_TIMEOUT_MS ? before.demand : 0
     let account = before
     for (const requester of this.#answered.keys()) if (!state.accounts.has(requester)) this.#answered.delete(requester)
     for (const [requester, { requests, balance }] of state.accounts) {
       const request = requests.get(self)
       if (request === undefined || request.id === this.#answered.get(requester) || !state.isActive(requester)) continue
-      const amount = Math.min(account.balance, Math.max(request.amount, Math.floor((account.balance - balance) / 2)))
+      const amount = Math.min(
+        account.balance - kept,
+        Math.max(request.amount, Math.floor((account.balance - balance) / 2)),
+      )
       if (amount > 0) account = send(account, requester, amount)
       if (amount > 0 || account.reserve === undefined) this.#answered.set(requester, request.id)
     }
