@@ -5,7 +5,7 @@ import { findPlantedBug, PLANTED_BUGS } from './planted-bugs.ts'
 import { runSeed } from './run.ts'
 
 /** Seeds that reach the rarest states. If a change of the protocol makes them miss one, the nightly run still has others. */
-const RARE_SEEDS = [417, 431, 471, 607]
+const RARE_SEEDS = [385, 417, 431, 471, 543, 607]
 
 /** Returns the check, with `full` seeds at its full size. */
 export const mapCheck = (name: string, full: number): Check =>
