@@ -24,7 +24,7 @@ export interface ViewModel {
 const ESCAPE = String.fromCharCode(27)
 const KEY_HELP = '↑↓ select · k kill · p pause · c continue · r restart · f fail web · e event · q quit'
 /** Where to go after the demo. */
-export const PLAYGROUND_HINT = 'To see how the protocols work, run: npx hearsay-lab playground'
+export const PLAYGROUND_HINT = 'To watch a message spread hop by hop, run: npx hearsay-lab playground'
 /** The number of screen lines that are neither member rows nor events. */
 const FRAME_LINES = 10
 
