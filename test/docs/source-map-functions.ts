@@ -137,7 +137,7 @@ export const REQUIRED_FUNCTIONS: Readonly<Record<string, readonly string[]>> = {
     'hearsay/src/membership/swim/suspicion confirm',
   ],
   'Netflix: settings for large clusters': [
-    'lab/src/studies/swim-at-scale/settings settingsOfTheNotes',
+    'lab/src/studies/swim-at-scale/settings baselineSettings',
     'lab/src/experiments/plan/search searchPlan',
   ],
   'Anti-entropy for databases': [

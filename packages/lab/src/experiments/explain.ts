@@ -72,7 +72,8 @@ const FAILURES: readonly (readonly [ClaimKind, string])[] = [
   ['guard', 'This run is outside the range that we expect from earlier runs.'],
 ]
 
-function conclude(claims: readonly EvaluatedClaim[], scale: number): string {
+/** Describes the most serious failed claim. Returns `undefined` if no claim failed. */
+export function describeFailure(claims: readonly EvaluatedClaim[], scale = 1): string | undefined {
   const decided = claims.filter(({ verdict }) => verdict === 'passes' || verdict === 'fails')
   const failed = decided.filter(({ isInBand }) => !isInBand)
   for (const [kind, opening] of FAILURES) {
@@ -82,6 +83,13 @@ function conclude(claims: readonly EvaluatedClaim[], scale: number): string {
       scale < 1 && kind !== 'guarantee' ? ' That may be due to its reduced size: run it without --scale.' : ''
     return `${opening} It misses ${failed.length} of ${plural(decided.length, 'checked measurement')}. ${describeMiss(first)}${chance}`
   }
+  return undefined
+}
+
+function conclude(claims: readonly EvaluatedClaim[], scale: number): string {
+  const failure = describeFailure(claims, scale)
+  if (failure !== undefined) return failure
+  const decided = claims.filter(({ verdict }) => verdict === 'passes')
   if (decided.length === 0) return 'This reduced run can neither confirm nor refute the paper: run it without --scale.'
   const sourced = claims.filter(({ claim }) => ['published', 'formula'].includes(KINDS[claim.provenance]))
   const agreeing = sourced.filter((one) => decided.includes(one))

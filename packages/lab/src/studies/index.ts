@@ -15,7 +15,7 @@ import { study as rideMatching } from './ride-matching/study.ts'
 import type { Study } from './study.ts'
 import { study as swimAtScale } from './swim-at-scale/study.ts'
 
-/** All case studies, in the order of the research notes. */
+/** All case studies, in the order in which they are listed. */
 export const studies: readonly Study[] = [
   cassandra,
   swimAtScale,

@@ -2,6 +2,7 @@ import { formatInterval, formatNumber } from '../experiments/format-number.ts'
 import { html } from '../experiments/report/markup.ts'
 import { claimSections, figureSection, page, parameterList, table } from '../experiments/report/sections.ts'
 import { totalTiles } from '../experiments/report/verdict-badge.ts'
+import { explainStudy } from './explain-study.ts'
 import { describeRun, type StudyRun } from './run-study.ts'
 import type { Study } from './study.ts'
 
@@ -16,10 +17,10 @@ export function studyPage(study: Study, run: StudyRun): string {
     `hearsay: ${study.name}, seed ${run.seed}`,
     html`<header><h1>${study.title}</h1>
 <p>hearsay case study <code>${study.name}</code> · ${describeRun(run).join(' · ')}</p>
-<p>This is a model of a system that the project's research notes describe. It says nothing about what a company runs.</p>
+<p>This is a simplified model. It says nothing about what a company runs.</p>
 ${totalTiles(run.claims)}</header>
 <main><section><h2>${study.question}</h2>
-${run.summary.map((sentence) => html`<p class="answer">${sentence}</p>`)}
+${explainStudy(study, run).paragraphs.map((sentence) => html`<p class="answer">${sentence}</p>`)}
 ${parameterList(run.parameters)}
 ${run.figures.map((figure) => figureSection(figure, run.measurements))}</section>
 <section><h2>Claims</h2>${claimSections(run.claims)}</section>

@@ -40,7 +40,7 @@ describe('running a study', () => {
     expect(failuresOf(await runStudy(study, { size: 'small' }))).toEqual([])
   })
 
-  it('compares with a figure from the notes only at the default and full sizes', async () => {
+  it('compares with an unsourced figure only at the default and full sizes', async () => {
     const study = countsNodes([claim('u', { provenance: 'unsourced' })])
     const verdicts = []
     for (const size of ['default', 'full', 'small', 'real'] as const)

@@ -195,9 +195,9 @@ function normalize(study: Study, { measurements }: StudyResult): Measurements {
  * cannot fail.
  */
 function relax(claim: Claim, isDefault: boolean, isFull: boolean): Claim {
-  const isFromNotes = claim.provenance === 'unsourced'
-  if (claim.provenance === 'guarantee' || isDefault || (isFromNotes && isFull)) return claim
-  const sizes = isFromNotes ? 'default or full' : 'default'
+  const isUnsourced = claim.provenance === 'unsourced'
+  if (claim.provenance === 'guarantee' || isDefault || (isUnsourced && isFull)) return claim
+  const sizes = isUnsourced ? 'default or full' : 'default'
   return { informative: `The accepted range is for the ${sizes} parameters in virtual time.`, ...claim }
 }
 

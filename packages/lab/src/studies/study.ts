@@ -83,7 +83,7 @@ export interface Study<P extends string = string> {
   readonly parameters: Readonly<Record<P | 'nodes', StudyParameter>>
   /**
    * The parameters that differ from the defaults, for each size: `small` for the test suite, `real` for loopback
-   * sockets, and `full` for the scale that the research notes describe.
+   * sockets, and `full` for the largest scale.
    */
   readonly sizes: Readonly<Record<'small' | 'real' | 'full', Partial<StudyParameters<NoInfer<P>>>>>
   readonly claims: readonly StudyClaim[]

@@ -33,6 +33,7 @@ function runCommand(): Command {
     .addOption(new Option('--real', 'run a few nodes on loopback sockets in real time').conflicts(['full', 'small']))
     .addOption(new Option('--full', 'run at the largest scale, which can take many minutes').conflicts('small'))
     .option('--small', 'run at the size that the test suite uses')
+    .option('--claims', 'also print the parameters, and every claim with its verdict')
     .option('--json', 'print JSON')
     .option('--report <DIR>', 'write NAME.html and the main plot, NAME.svg, to this directory')
     .action(async (name: string, options: StudyRunOptions) => {

@@ -3,7 +3,7 @@ import pc from 'picocolors'
 import { type Output, terminalSize, wrapText } from 'hearsay-agent/internal'
 import type { ExperimentRun, FinishedExperiment, EvaluatedClaim, Verdict } from '../../experiments/index.ts'
 import { formatBand, formatInterval, formatQuantity } from '../../experiments/format-number.ts'
-import { explain } from '../../experiments/explain.ts'
+import { explain, type Explanation } from '../../experiments/explain.ts'
 import { barChart } from './bar-chart.ts'
 import { describeGroup, describeVerdict, groupClaims, KINDS, unitOf } from '../../experiments/group-claims.ts'
 
@@ -37,7 +37,8 @@ export function printResults(output: Output, run: ExperimentRun, hasClaims = fal
   }
 }
 
-function textWidth(): number {
+/** Returns the number of columns at which to wrap text. */
+export function textWidth(): number {
   return Math.min(100, terminalSize(process.stdout).columns)
 }
 
@@ -57,14 +58,18 @@ function plain(value: number | undefined): string {
 }
 
 function describe(result: FinishedExperiment, scale: number, width: number): string {
-  const { question, paragraphs, plot } = explain(result, scale)
   const { id, source } = result.experiment
+  return renderExplanation(explain(result, scale), `${id}, ${result.seconds.toFixed(1)} s. Source: ${source}`, width)
+}
+
+/** Renders the question, answer and plot of an experiment or a study, in at most `width` columns. */
+export function renderExplanation({ question, paragraphs, plot }: Explanation, footer: string, width: number): string {
   const wrap = (text: string): string => wrapText(text, width).join('\n')
   return [
     pc.bold(wrap(question)),
     ...paragraphs.map(wrap),
     ...(plot === undefined ? [] : [barChart(plot, width).join('\n')]),
-    pc.dim(wrap(`${id}, ${result.seconds.toFixed(1)} s. Source: ${source}`)),
+    pc.dim(wrap(footer)),
   ].join('\n\n')
 }
 

@@ -1,6 +1,5 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import pc from 'picocolors'
 import {
   CliError,
   estimateSecondsLeft,
@@ -8,18 +7,16 @@ import {
   Output,
   outputMode,
   ProgressBar,
-  terminalSize,
   untilInterrupted,
-  wrapText,
 } from 'hearsay-agent/internal'
 import { DataError } from '../../studies/data-folder.ts'
-import { describeRun, failuresOf, runStudy, StudyOptionError, type StudyRun } from '../../studies/run-study.ts'
+import { failuresOf, runStudy, StudyOptionError, type StudyRun } from '../../studies/run-study.ts'
 import type { Study } from '../../studies/study.ts'
 import { announceDuration } from '../duration.ts'
 import { claimJson, totalsJson } from '../experiments/result-json.ts'
-import { printClaimGroups, printClaimRows, printTotals } from '../experiments/result-table.ts'
 import { createReportDirectory, writeOutput } from '../sim/files.ts'
 import { chooseStudy } from './choose-study.ts'
+import { printStudy } from './print-study.ts'
 
 /** The options of `hearsay-lab study run`. */
 export interface StudyRunOptions {
@@ -30,6 +27,7 @@ export interface StudyRunOptions {
   readonly real?: boolean
   readonly full?: boolean
   readonly small?: boolean
+  readonly claims?: boolean
   readonly json?: boolean
   readonly report?: string
 }
@@ -43,7 +41,7 @@ export async function runStudyCommand(name: string, options: StudyRunOptions): P
   try {
     if (options.report !== undefined) report = await writeReport(options.report, study, run)
   } finally {
-    print(new Output(outputMode(options.json === true)), study, run, report) // even if the report could not be written
+    print(options, study, run, report) // even if the report could not be written
   }
   const failures = failuresOf(run)
   if (failures.length > 0) throw new CliError(EXIT.failed, `claims failed: ${failures.join('; ')}`)
@@ -84,21 +82,9 @@ async function writeReport(folder: string, study: Study, run: StudyRun): Promise
   return path
 }
 
-function print(output: Output, study: Study, run: StudyRun, report: string | undefined): void {
+function print(options: StudyRunOptions, study: Study, run: StudyRun, report: string | undefined): void {
+  const output = new Output(outputMode(options.json === true))
   if (output.mode === 'json')
     return output.json({ schema: 2, ...run, totals: totalsJson(run.claims), claims: run.claims.map(claimJson), report })
-  const parameters = Object.entries(run.parameters).map(([name, value]) => `${name}=${value}`)
-  const conditions = [...describeRun(run), parameters.join(' ')]
-  if (output.mode === 'tsv') {
-    process.stderr.write(`${[...conditions, ...run.summary].join('\n')}\n`) // a pipe receives only rows
-    printClaimRows(output, study.name, run.claims)
-    return printTotals(output, run.claims)
-  }
-  const width = Math.min(100, terminalSize(process.stdout).columns)
-  const paragraph = (text: string): string => wrapText(text, width).join('\n')
-  output.line(`${pc.bold(study.name)}  ${study.title}`)
-  for (const condition of conditions) output.line(pc.dim(paragraph(condition)))
-  output.line(`\n${pc.bold(paragraph(study.question))}`)
-  for (const sentence of run.summary) output.line(`\n${paragraph(sentence)}`)
-  printClaimGroups(output, run.claims)
+  printStudy(output, study, run, options.claims === true)
 }

@@ -14,7 +14,7 @@ describe('hearsay-lab study', () => {
   })
 
   it('prints the answer and the grouped claims on a terminal, and writes a report with its plot', async () => {
-    const args = ['study', 'run', 'flash-sale', '--small', '--nodes', '4', '--report', folder]
+    const args = ['study', 'run', 'flash-sale', '--small', '--nodes', '4', '--claims', '--report', folder]
     const { code, stdout } = await runLab(args, { isTerminal: true })
     expect(code).toBe(0)
     expect(stdout).toMatch(/nodes=4[^]*Guarantees[^]*sold twice.*\s+passes[^]*Figures without a checked source/)

@@ -99,7 +99,7 @@ async function run(context: Context): Promise<StudyResult> {
   const sample = context.random('sample').sample(block.transactions, SAMPLE_SIZE)
   const legacy = await step('full blocks', () => announce(context, [whole], 0))
   const relayed = await step('transactions', () => announce(context, sample, trickleMs))
-  const sketch = await step('the sketch', () => compact(context, block, overlap, true))
+  const sketch = await step('the baseline', () => compact(context, block, overlap, true))
   const sweep = new Map<number, Spread>()
   for (const x of new Set([...OVERLAPS, 100 * overlap].sort((a, b) => a - b)))
     sweep.set(x, await step(`${x}% overlap`, () => compact(context, block, x / 100)))
@@ -126,7 +126,7 @@ async function run(context: Context): Promise<StudyResult> {
   return {
     summary: [
       `${rebuilt} of ${nodes - 1} receivers rebuilt the block of ${block.transactions.length} transactions with the Merkle root ${root}.`,
-      `To reach 90% of ${layerNodes} nodes, the full block takes ${cost(legacy)}, the compact block at ${percent(overlap)} overlap ${cost(ours)}, and the sketch ${cost(sketch)}.`,
+      `To reach 90% of ${layerNodes} nodes, the full block takes ${cost(legacy)}, the compact block at ${percent(overlap)} overlap ${cost(ours)}, and the baseline ${cost(sketch)}.`,
       `Compact blocks save ${percent(blockSaved)} of the block traffic, and ${percent(nodeSaved)} of the traffic including transactions.`,
       `A ${stormFactor}-fold storm multiplies the bytes that honest nodes receive by ${(storm.bytes / calm.bytes).toFixed(1)}; a rate limit on low fees removes ${percent(stormSaved)} of the increase.`,
     ],

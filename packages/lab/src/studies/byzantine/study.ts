@@ -58,7 +58,7 @@ type Context = StudyContext<Parameter>
 /** The number of rounds between an honest member's payments. An attacker pays in every round. */
 const HONEST_INTERVALS = 30
 const SETTLE_TIMEOUT_MS = 60_000
-/** The penalty points for a conflicting payment and for a forged payment, as in the research notes. */
+/** The penalty points for a conflicting payment and for a forged payment. */
 const PENALTIES: Readonly<Record<Attack, number>> = { conflict: 5, forgery: 10 }
 
 /** The lie rates to test, in addition to the `lieRate` parameter. */
@@ -67,7 +67,7 @@ const ATTACKS = { conflict: 'Double spends', forgery: 'Forgeries' } as const
 
 /**
  * A study of strict mode, in which some members send conflicting or forged payments. It compares hearsay with the
- * point-based system from the research notes.
+ * point-based system of the baseline.
  */
 export const study: Study<Parameter> = {
   name: 'byzantine',
@@ -136,14 +136,14 @@ export const study: Study<Parameter> = {
     },
     {
       id: 'points-in-five-minutes',
-      text: 'The notes claim, without a source, that attackers were identified in five minutes: the share that their rule finds at this lie rate',
+      text: 'An unsourced report claims that attackers were identified in five minutes: the share that the point system finds at this lie rate',
       measure: 'points-conflict-quarantined-share',
       provenance: 'unsourced',
       band: { min: 0.95 },
     },
     {
       id: 'points-impact',
-      text: 'The notes claim, without a source, 95% less impact: the share of double spends that their rule does not prevent at this lie rate',
+      text: 'An unsourced report claims 95% less impact: the share of double spends that the point system does not prevent at this lie rate',
       measure: 'points-conflict-remaining-share',
       provenance: 'unsourced',
       band: { max: 0.05 },
@@ -242,7 +242,7 @@ async function runAttack(context: Context, net: StudyNetwork, attack: Attack, li
 }
 
 /**
- * Returns the time at which each attacker would be quarantined under the point system from the research notes. Assumes
+ * Returns the time at which each attacker would be quarantined under the baseline's point system. Assumes
  * that all members detect each lie immediately, so the times are the same for all members.
  */
 function applyPoints({ attack, histories }: Observations): Observations['quarantinedAt'] {
@@ -334,7 +334,7 @@ function report(context: Context, observations: readonly Observations[]): StudyR
     })
     const delay = ours.share > 0 ? `, a median of ${ours.medianSeconds.toFixed(1)} s after their first lie` : ''
     summary.push(
-      `${ATTACKS[attack]}, with ${percent(lieRate)} lies: hearsay quarantined ${percent(ours.share)} of the attackers${delay}, and accepted ${percent(acceptedShare)} of the lies; the notes’ point system quarantined ${percent(points.share)}.`,
+      `${ATTACKS[attack]}, with ${percent(lieRate)} lies: hearsay quarantined ${percent(ours.share)} of the attackers${delay}, and accepted ${percent(acceptedShare)} of the lies; the point system quarantined ${percent(points.share)}.`,
       describeRange(attack, runs),
     )
   }

@@ -11,7 +11,7 @@ const WARM_UP_ROUNDS = 16
 const HEALTHY_ROUNDS = 14
 const MAX_ROUNDS = 200
 /**
- * The time window of the partition detector in the research notes. The detector counts the peers that a node has heard
+ * The time window of the baseline's partition detector. The detector counts the peers that a node has heard
  * from within this window.
  */
 const SKETCH_WINDOW_MS = 10_000
@@ -42,7 +42,7 @@ export interface Detection {
   readonly undetected: number
   /**
    * The fraction of nodes that would wrongly become read-only if a healthy cluster used the partition detector from the
-   * research notes.
+   * baseline.
    */
   readonly readOnlyShare: number
 }

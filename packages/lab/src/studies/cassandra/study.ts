@@ -98,11 +98,11 @@ async function run(context: StudyContext<Parameter>): Promise<StudyResult> {
       label: `gossip every ${ms} ms`,
       points: settings.filter(({ periodMs }) => periodMs === ms).map((s) => ({ x: s.phi, value: value(s) })),
     }))
-  const claimed = { label: 'claimed by the notes', points: [1, 8].map((x) => ({ x, value: CLAIMED_SECONDS })) }
+  const claimed = { label: 'unsourced claim', points: [1, 8].map((x) => ({ x, value: CLAIMED_SECONDS })) }
   return {
     summary: [
       `With Cassandra's defaults, 99% of ${layerNodes} nodes convict a crashed node within ${defaults.p99.toFixed(1)} s.`,
-      `The highest thresholds that reach ${CLAIMED_SECONDS} s are: ${inTime.map(describe).join('; ') || 'none'}.`,
+      `The highest thresholds that convict within ${CLAIMED_SECONDS} s are, by gossip interval: ${inTime.map(describe).join('; ') || 'none'}.`,
       `Among ${nodes} whole nodes, the loss of a region was reported by phi accrual within ${outage.detectionSeconds.phi.toFixed(1)} s, and by SWIM within ${outage.detectionSeconds.swim.toFixed(1)} s.`,
       `Of the acknowledged writes, the outage lost ${losses.join(', ')}.`,
       `The region had missed ${backlog} rows${context.isReal ? '' : ` in ${outageHours} hours`}, and all replicas were equal ${outage.repairSeconds.toFixed(1)} s after its restart.`,

@@ -21,7 +21,7 @@ describe('the consul study', () => {
     expect(value(run, 'affected-clients')).toBeGreaterThan(0)
   })
 
-  it('finds the observers that the notes’ code misses, and the instances that it never removes', () => {
+  it('finds the observers that the baseline misses, and the instances that it never removes', () => {
     expect(value(run, 'sketch-missed-observations')).toBe(4)
     expect(value(run, 'sketch-stale-listings')).toBeGreaterThan(0)
   })

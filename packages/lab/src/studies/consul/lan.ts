@@ -12,7 +12,7 @@ export interface LanResult extends Record<'visible' | 'serviceRemoved' | 'hostRe
   readonly observations: Observations
   readonly bytesPerSecond: number
   /**
-   * The results for the design proposed in the research notes. Each value is a number of members. `stale` counts the
+   * The results for the baseline. Each value is a number of members. `stale` counts the
    * members that still listed an instance after its host had failed.
    */
   readonly sketch: Record<'seen' | 'missed' | 'stale', number>
@@ -83,7 +83,7 @@ export async function runLan(context: StudyContext<LanParameter>, net: StudyNetw
 }
 
 /**
- * Sets up the service discovery design that the research notes propose. Each service registration is sent once, to a
+ * Sets up the baseline's service discovery. Each service registration is sent once, to a
  * few members. The registration is never forwarded and never expires. This study assumes that the receivers treat the
  * instance as healthy.
  */

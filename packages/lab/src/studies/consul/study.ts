@@ -3,7 +3,7 @@ import { maxOf, minOf, quantile, type Study, type StudyClaim } from '../study.ts
 import { type LanParameter, runLan, runLargePool } from './lan.ts'
 import { runWan, type WanParameter } from './wan.ts'
 
-const NOTES = 'The notes claim, without a source,'
+const UNSOURCED = 'An unsourced report claims'
 
 const claims: readonly StudyClaim[] = [
   {
@@ -49,7 +49,7 @@ const claims: readonly StudyClaim[] = [
 ]
 
 function unsourced(id: string, text: string, measure: string, max: number): StudyClaim {
-  return { id, text: `${NOTES} ${text}`, measure, published: max, provenance: 'unsourced', band: { max } }
+  return { id, text: `${UNSOURCED} ${text}`, measure, published: max, provenance: 'unsourced', band: { max } }
 }
 
 function count(value: number, min: number, max: number, description: string) {
@@ -129,7 +129,7 @@ export const study: Study<LanParameter | WanParameter> = {
       `${Math.min(...seconds).toFixed(1)} to ${Math.max(...seconds).toFixed(1)} s`
     return {
       summary: [
-        `Among ${nodes} members, a new instance was in every load balancer after at most ${(1000 * visible.value).toFixed(0)} ms. The notes’ code reached ${lan.sketch.seen} members, and ${lan.sketch.stale} of them kept the instance after its host had failed.`,
+        `Among ${nodes} members, a new instance was in every load balancer after at most ${(1000 * visible.value).toFixed(0)} ms. The baseline reached ${lan.sketch.seen} members, and ${lan.sketch.stale} of them kept the instance after its host had failed.`,
         `An instance that failed its checks was removed everywhere after ${range(lan.serviceRemoved)}, and one on a silent host after ${range(lan.hostRemoved)}${pool ? ` (${range(pool)} among ${poolNodes} members)` : ''}.`,
         `A change reached all of ${datacenters} datacenters within ${global.value.toFixed(2)} s.`,
         `When ${wan.failed} datacenters lost power, ${wan.affected} clients were using one of them, and kept doing so for up to ${wan.failover.toFixed(1)} s. ${wan.localFailures} local lookups failed.`,
@@ -166,7 +166,7 @@ export const study: Study<LanParameter | WanParameter> = {
           yLabel: 'Seconds',
           series: [
             { label: 'hearsay, slowest', points: bars.map(([x, value]) => ({ x, value })) },
-            { label: 'The notes (unsourced)', points: bars.map(([x, , value]) => ({ x, value })) },
+            { label: 'Unsourced claim', points: bars.map(([x, , value]) => ({ x, value })) },
           ],
         },
       ],

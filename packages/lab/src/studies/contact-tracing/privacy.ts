@@ -7,7 +7,7 @@ const TRIALS = 100_000
 const MIN_SAMPLES = 8000
 
 /**
- * Returns a phone's identifier: a hash of the user id, the time and a salt, as in the research notes. Other phones need
+ * Returns a phone's identifier: a hash of the user id, the time and a salt. Other phones need
  * the salt to match identifiers.
  */
 export function sketchIdentifier(person: number, atS: number): string {

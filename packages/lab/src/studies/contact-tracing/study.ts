@@ -33,14 +33,14 @@ const claims: readonly StudyClaim[] = [
   },
   {
     id: 'sketch-linkable',
-    text: "With the salt and the user ids, an eavesdropper links nearly all beacons of the notes' scheme.",
+    text: 'With the salt and the user ids, an eavesdropper links nearly all beacons of the baseline.',
     measure: 'sketch-linked-share',
     provenance: 'pilot',
     band: { min: 0.99 },
   },
   {
     id: 'alerts-within-hours',
-    text: 'The notes claim, without a source, that contacts are alerted within 4 hours: here, 90% of them.',
+    text: 'An unsourced report claims that contacts are alerted within 4 hours: here, 90% of them.',
     measure: 'alerted-in-4-h-share',
     provenance: 'unsourced',
     band: { min: 0.9 },
@@ -119,7 +119,7 @@ export const study: Study<Parameter> = {
       summary: [
         `${exposed.size} of ${outbreak.people} people were exposed in ${outbreak.contacts.length} contacts, and ${m['wrong-alerts']} alerts differ from the ground truth.`,
         `Without internet, ${percent(m['alerted-offline-share'])} of them were alerted, a median of ${m['alert-median-h'].toFixed(1)} h later than with a server, and ${percent(m['alerted-in-4-h-share'])} within 4 h.`,
-        `An eavesdropper links ${percent(m['linked-share'])} of our beacons, for up to ${m['longest-track-h'].toFixed(0)} h, and ${percent(m['sketch-linked-share'])} of the sketch's, for up to ${m['sketch-longest-track-h'].toFixed(0)} h.`,
+        `An eavesdropper links ${percent(m['linked-share'])} of our beacons, for up to ${m['longest-track-h'].toFixed(0)} h, and ${percent(m['sketch-linked-share'])} of the baseline's, for up to ${m['sketch-longest-track-h'].toFixed(0)} h.`,
         `Area counts with ε = ${epsilon} are off by ${m['area-error-people'].toFixed(1)} people on average; repeated releases show ε = ${m['observed-epsilon'].toFixed(2)}.`,
       ],
       measurements: m,

@@ -31,7 +31,7 @@ const TIMEOUT_MS = 120_000
 const CLEAN_BLOCKS = 3
 
 /**
- * Runs a baseline design that sends whole blocks. The `sketch` design comes from the research notes. In that design,
+ * Runs a baseline design that sends whole blocks. In the `sketch` design,
  * the proposer sends a block to 20 peers, and each receiver forwards the block to 10.
  */
 export async function pushBlocks(setting: Setting, design: 'sketch' | 'gossipsub'): Promise<Propagation> {

@@ -96,7 +96,7 @@ export const study: Study<Parameter> = {
       Object.assign(m, { [`${name}-p95-s`]: p95, [`${name}-fork-rate`]: forks, [`${name}-copies`]: copies })
       m[`${name}-missed-blocks`] = nodes * blocks.delays.length - blocks.delays.flat().length
       summary.push(
-        `Blocks (${name}): 95% in ${p95.toFixed(2)} s, ${percent(forks)} forks, ${copies.toFixed(1)} copies per node.`,
+        `With the ${name === 'sketch' ? 'baseline' : name} design, a block reaches 95% of the nodes in ${p95.toFixed(2)} s, with ${percent(forks)} forks and ${copies.toFixed(1)} copies per node.`,
       )
     }
     m['fork-rate-reduction'] = forkRate(sketch) / forkRate(clean)

@@ -15,7 +15,7 @@ describe('flash-sale', () => {
     expect(measured(changed, 'start-error-max-ms')).toBeGreaterThan(measured(base, 'start-error-max-ms'))
   })
 
-  it('detects that the sketch oversells if the forecast ratios add up to more than 1', () => {
+  it('detects that the baseline oversells if the forecast ratios add up to more than 1', () => {
     expect(measured(base, 'sketch-oversold-units')).toBe(0)
     expect(measured(changed, 'sketch-oversold-units')).toBeGreaterThan(0)
   })

@@ -5,7 +5,7 @@ import { type Purchase, Shop, type ShopNode } from './app.ts'
 
 const POLL_MS = 100
 
-/** Splits the stock into fixed quotas, as the research notes do. `ratios` must add up to 1. */
+/** Splits the stock into fixed quotas. `ratios` must add up to 1. */
 function allocateBySketch(units: number, ratios: readonly number[], random: Random): number[] {
   const quotas = ratios.map((ratio) => Math.floor(units * ratio))
   for (let left = units - quotas.reduce((sum, quota) => sum + quota, 0); left > 0; left--) {
@@ -16,7 +16,7 @@ function allocateBySketch(units: number, ratios: readonly number[], random: Rand
 }
 
 /**
- * Runs the countdown from the research notes, and resolves with the time at which the node starts selling. The node
+ * Runs the baseline's countdown, and resolves with the time at which the node starts selling. The node
  * receives the remaining time in a message, and checks its deadline every 100 ms.
  *
  * @param phase - The delay from the deadline to the next check, as a fraction of the 100 ms interval.
@@ -110,7 +110,7 @@ function route({ atMs, shop, fallback }: Customer, failing: readonly number[], f
 }
 
 /**
- * Simulates the sale with the fixed quotas from the research notes. In this design, the shops exchange no messages.
+ * Simulates the sale with the baseline's fixed quotas. In this design, the shops exchange no messages.
  * Returns how many units were sold and how many remain in failed shops.
  */
 export function runSketch(context: Context, { ratios, failing, customers }: Workload): { sold: number; lost: number } {
@@ -148,7 +148,7 @@ export function runSale(context: Context, workload: Workload): Promise<Sale> {
     const countdownMs = countdownS * 1000
     const sendCountdown = (ms: number) =>
       Promise.allSettled(surviving.map(({ node }) => announcer.node.request(node.name, 'countdown', String(ms))))
-    await sendCountdown(0) // opens the connections, so that the sketch is not late by a handshake
+    await sendCountdown(0) // opens the connections, so that the baseline is not late by a handshake
     await announcer.announce(countdownMs)
     const startAt = net.now + countdownMs
     const slackMs = announcer.node.clock.read().errorMs + (countdownMs * DRIFT_PPM) / 1e6 + TIMER_MS
@@ -162,7 +162,7 @@ export function runSale(context: Context, workload: Workload): Promise<Sale> {
       const result = await (shops[route(customer, workload.failing, failAtS)] as Shop).buy()
       return { result, waitMs: net.now - firstAt - customer.atMs }
     })
-    const sketchStarts = within(net, SETUP_TIMEOUT_MS, "the sketch's start", Promise.all(countdowns))
+    const sketchStarts = within(net, SETUP_TIMEOUT_MS, "the baseline's start", Promise.all(countdowns))
     const [outcomes, sketchStartsAt] = await Promise.all([Promise.all(purchases), sketchStarts])
     return {
       purchases: outcomes,

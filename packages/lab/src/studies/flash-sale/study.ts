@@ -35,7 +35,7 @@ const claims: readonly StudyClaim[] = [
   },
   {
     id: 'sketch-starts-on-time',
-    text: 'The notes claim, without a source, that 99.7% of nodes start within 100 ms. This measures their sample countdown, not Flipkart.',
+    text: 'An unsourced report claims that 99.7% of nodes start within 100 ms. This measures the baseline’s countdown, not Flipkart.',
     measure: 'sketch-on-time-share',
     published: 0.997,
     provenance: 'unsourced',
@@ -59,7 +59,7 @@ const claims: readonly StudyClaim[] = [
 
 /**
  * A study of a flash sale. It compares two designs: escrowed stock with a common start time, and fixed quotas with a
- * countdown. The second design is from the research notes.
+ * countdown.
  */
 export const study: Study<Parameter> = {
   name: 'flash-sale',
@@ -130,13 +130,13 @@ export const study: Study<Parameter> = {
     }
     return {
       summary: [
-        `Of ${units} units, ${m['oversold-units']} were oversold; the design sketched in the research notes oversold ${m['sketch-oversold-units']}.`,
-        `${percent(m['unsold-share'])} stayed unsold, and ${percent(m['failures-unsold-share'])} with ${workload.failing.length} of ${nodes} shops failed; with the sketch's fixed quotas, ${percent(m['sketch-unsold-share'])} and ${percent(m['sketch-failures-unsold-share'])}.`,
-        `With cluster time, ${percent(m['on-time-share'].value)} of the shops opened within ${TOLERANCE_MS} ms, the worst ${m['start-error-max-ms'].toFixed(0)} ms off; with the sketch's countdown ${percent(m['sketch-on-time-share'].value)}, and by their own wall clocks ${percent(m['wall-clock-on-time-share'].value)}.`,
+        `Of ${units} units, ${m['oversold-units']} were oversold; the baseline oversold ${m['sketch-oversold-units']}.`,
+        `${percent(m['unsold-share'])} stayed unsold, and ${percent(m['failures-unsold-share'])} with ${workload.failing.length} of ${nodes} shops failed; with the baseline's fixed quotas, ${percent(m['sketch-unsold-share'])} and ${percent(m['sketch-failures-unsold-share'])}.`,
+        `With cluster time, ${percent(m['on-time-share'].value)} of the shops opened within ${TOLERANCE_MS} ms, the worst ${m['start-error-max-ms'].toFixed(0)} ms off; with the baseline's countdown ${percent(m['sketch-on-time-share'].value)}, and by their own wall clocks ${percent(m['wall-clock-on-time-share'].value)}.`,
       ],
       measurements: m,
       figures: [
-        startFigure({ 'cluster time': starts, "the sketch's countdown": sketchStarts, 'wall clocks': wallStarts }),
+        startFigure({ 'cluster time': starts, "the baseline's countdown": sketchStarts, 'wall clocks': wallStarts }),
       ],
     }
   },

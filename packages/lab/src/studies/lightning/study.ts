@@ -45,11 +45,30 @@ export const study: Study<keyof Context['parameters']> = {
     claim('pilot', 'verified-signatures', { min: 364, max: 364 }, '89 announcements and 8 updates: 364 signatures'),
     claim('pilot', 'reconciled-p95-s', { max: 60 }, 'Reconciliation delivers 95% of the updates within a minute'),
     claim('unsourced', 'staggered-last-s', { max: 3600 }, 'that a message is visible everywhere within an hour'),
-    claim('unsourced', 'staggered-p95-s', { max: 60 }, 'that updates spread in 30 to 60 s'),
+    claim(
+      'unsourced',
+      'staggered-p95-s',
+      { max: 60 },
+      'that updates spread in 30 to 60 s; here, 95% of the deliveries',
+    ),
   ],
   memoryBytes: ({ nodes, layerNodes, updateRate, durationS }) =>
     2e8 + nodes * 5e6 + layerNodes * (20_000 + 900 * updateRate * durationS),
   run,
+}
+
+/** Says whether reconciliation beat staggered flooding, in delay and in traffic. */
+export function compareMethods(measurements: Readonly<Record<string, number>>): string {
+  const wins = (key: string): boolean =>
+    (measurements[`reconciled-${key}`] ?? 0) < (measurements[`staggered-${key}`] ?? 0)
+  const interval = 'The delay of flooding comes from its interval, so compare flooding every 5 s as well.'
+  if (wins('mean-s') && wins('bytes'))
+    return `Yes: reconciliation is faster than staggered flooding, and sends fewer bytes. ${interval}`
+  if (wins('mean-s'))
+    return `Only in speed: reconciliation is faster than staggered flooding, but saves no bytes. ${interval}`
+  if (wins('bytes'))
+    return 'Only in traffic: reconciliation sends fewer bytes than staggered flooding, but is no faster.'
+  return 'No: reconciliation is no faster than staggered flooding, and saves no bytes.'
 }
 
 async function run(context: Context): Promise<StudyResult> {
@@ -66,6 +85,7 @@ async function run(context: Context): Promise<StudyResult> {
   const print = (name: string, digits = 0): string | undefined => measurements[name]?.toFixed(digits)
   return {
     summary: [
+      compareMethods(measurements),
       `Each honest node verified ${print('verified-signatures')} signatures of ${messages.length} messages, and ${print('tampered-messages-accepted')} tampered copies were accepted.`,
       ...METHODS.map(
         ({ id, label }) =>

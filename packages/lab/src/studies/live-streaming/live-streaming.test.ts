@@ -15,7 +15,7 @@ describe('the live-streaming study', () => {
     run = await runStudy(study, { size: 'small', data: process.env['HEARSAY_DATA'] })
   })
 
-  it('keeps its guarantees, which the notes’ rule does not', () => {
+  it('keeps its guarantees, which the baseline does not', () => {
     expect(failuresOf(run)).toEqual([])
     expect(measured(run, 'sketch-high-lies-misled-segments')).toBeGreaterThan(0)
   })

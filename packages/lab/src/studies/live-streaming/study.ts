@@ -19,7 +19,7 @@ const CYCLES = 8
 const SAFETIES = [0.9, 0.75, 0.6, 0.45]
 
 /**
- * Returns the policy from the research notes: play the highest quality level that the mean reported throughput allows.
+ * Returns the baseline's policy: play the highest quality level that the mean reported throughput allows.
  * The level changes only if there are more than five reports.
  */
 function sketch(cell: Gauge): Policy {
@@ -166,8 +166,8 @@ async function run(context: Context): Promise<StudyResult> {
     summary: [
       `Viewers rebuffer ${describe('gossip')} with gossip, and ${describe('alone-90')} alone. At the lowest quality, they would rebuffer ${of('lowest')['rebuffering-percent'].toFixed(2)}%.`,
       `Viewers that decide alone, with a margin that gives the same bitrate, rebuffer ${rivalPercent.toFixed(2)}%: in this run, gossip ${verdict}. They switch quality ${rivalSwitches.toFixed(1)} times a minute, against ${ours['switches-per-minute'].toFixed(1)} with gossip.`,
-      `With the notes' rule, viewers rebuffer ${describe('sketch')}.`,
-      `If ${(100 * context.parameters.liars).toFixed()}% of the viewers exaggerate, the others rebuffer ${describe('gossip-high-lies')} with our rule, and ${describe('sketch-high-lies')} with the notes' rule.`,
+      `With the baseline, viewers rebuffer ${describe('sketch')}.`,
+      `If ${(100 * context.parameters.liars).toFixed()}% of the viewers exaggerate, the others rebuffer ${describe('gossip-high-lies')} with our rule, and ${describe('sketch-high-lies')} with the baseline.`,
     ],
     measurements: {
       ...Object.fromEntries(
@@ -198,7 +198,7 @@ async function run(context: Context): Promise<StudyResult> {
           { label: 'Gossip', points: [point(ours)] },
           { label: 'Gossip, liars report too little', points: [point(of('gossip-low-lies'))] },
           { label: 'Gossip, liars report too much', points: [point(of('gossip-high-lies'))] },
-          { label: 'The notes’ rule', points: [point(of('sketch'))] },
+          { label: 'The baseline', points: [point(of('sketch'))] },
         ],
       },
       {
@@ -281,28 +281,28 @@ export const study: Study<Parameter> = {
     },
     {
       id: 'mean-is-optimal',
-      text: 'The notes claim, without a source, that the mean of nearby viewers gives the optimal quality; here, the stalls that our reading of their rule adds.',
+      text: 'An unsourced report claims that the mean of nearby viewers gives the optimal quality; here, the stalls that the baseline adds.',
       measure: 'sketch-extra-rebuffering-points',
       provenance: 'unsourced',
       band: { max: 0 },
     },
     {
       id: 'rebuffering',
-      text: 'The notes claim, without a source, that viewers rebuffer less than 2% of the time.',
+      text: 'An unsourced report claims that viewers rebuffer less than 2% of the time.',
       measure: 'gossip-rebuffering-percent',
       provenance: 'unsourced',
       band: { max: 2 },
     },
     {
       id: 'propagation',
-      text: 'The notes claim, without a source, that recommendations reach 90% of the viewers within 45 seconds.',
+      text: 'An unsourced report claims that recommendations reach 90% of the viewers within 45 seconds.',
       measure: 'report-age-p90-s',
       provenance: 'unsourced',
       band: { max: 45 },
     },
     {
       id: 'bandwidth',
-      text: 'The notes claim, without a source, that local optimization saves 35% of the bandwidth.',
+      text: 'An unsourced report claims that local optimization saves 35% of the bandwidth.',
       measure: 'bitrate-saved-percent',
       provenance: 'unsourced',
       band: { min: 35 },

@@ -18,7 +18,7 @@ describe('the messaging study', () => {
     expect(measured(better, 'first-attempt-share')).toBeGreaterThan(measured(small, 'first-attempt-share'))
   })
 
-  it('finds lost and duplicated messages in the sketch with the same audit', () => {
+  it('finds lost and duplicated messages in the baseline with the same audit', () => {
     expect(measured(small, 'sketch-lost-share')).toBeGreaterThan(0)
     expect(measured(small, 'sketch-duplicated-share')).toBeGreaterThan(0)
   })

@@ -6,7 +6,7 @@ import type { Fate, Parameter, User, Workload } from './workload.ts'
 
 /**
  * The relative capacities of the servers in Mumbai, Delhi, Bangalore, Hyderabad, Pune and Chennai. The values are
- * fictional, and come from the research notes.
+ * fictional.
  */
 const CAPACITIES = [10, 8, 7, 5, 4, 6]
 const SETTLE_TIMEOUT_MS = 600_000

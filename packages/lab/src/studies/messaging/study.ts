@@ -72,7 +72,7 @@ export const study: Study<Parameter> = {
       'pilot',
       'sketch-lost-share',
       { min: 0.03 },
-      'Without storage, the notes’ retries lose messages without a report.',
+      'Without storage, the baseline’s retries lose messages without a report.',
     ),
     {
       ...claim('pilot', 'gossip-p90-ratio', { max: 0.9 }, 'Forwarding by gossiped capacity speeds up the acceptance.'),
@@ -123,7 +123,7 @@ export const study: Study<Parameter> = {
     }
     const summary = [
       `With ${crashes} server failures, ${found['delivered-messages']} of ${faulty.length} messages were shown and ${found['expired-messages']} reported as expired (a late acknowledgment counts as both); ${lost} were lost and ${duplicated} shown twice, although ${found['redelivered-messages']} reached a phone again.`,
-      `Without storage, the notes’ retries lose ${percent(found['sketch-lost-share'].value)} without a report, and show ${percent(found['sketch-duplicated-share'].value)} more than once.`,
+      `Without storage, the baseline’s retries lose ${percent(found['sketch-lost-share'].value)} without a report, and show ${percent(found['sketch-duplicated-share'].value)} more than once.`,
       `Of the messages for phones that are on, ${percent(found['within-2-s-share'].value)} arrived within 2 s.`,
     ]
     const measurements: Record<string, (typeof found)[keyof typeof found]> = { ...found }

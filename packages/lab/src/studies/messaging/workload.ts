@@ -101,7 +101,7 @@ export function attemptsToReach({ kind, radio }: User, at: number, gapMs: number
 }
 
 /**
- * Simulates the design from the research notes, without crashes or overload. The sender's server and the recipient's
+ * Simulates the baseline, without crashes or overload. The sender's server and the recipient's
  * server each try to deliver a message up to five times. If a server fails to deliver it, that server's two neighbours
  * also try. Messages have no ids, so the recipient may see duplicates.
  */

@@ -21,7 +21,7 @@ const PROTOCOL = defineProtocol<{ readonly tag: 0; readonly id: string; readonly
 })
 
 /**
- * Spreads invalidations as described in the research notes. The writer picks three random members and sends them the
+ * Spreads invalidations by the baseline's rule. The writer picks three random members and sends them the
  * invalidation. On first receipt, a member forwards it with probability 0.7.
  */
 export function sketch(random: Random): Plugin<{ readonly sketch: Channel }> {
@@ -60,7 +60,7 @@ export function topicChannel(node: HearsayNode): Channel {
 }
 
 /**
- * The naive cache that the research notes describe. It has no staleness bound, and it caches a row even if the row was
+ * The naive cache of the baselines. It has no staleness bound, and it caches a row even if the row was
  * invalidated while loading.
  */
 export function naiveProducts(channel: Channel, { database, onChange }: ProductOptions): Products {

@@ -141,7 +141,7 @@ export async function runVariant(
   await net.sleep(maxStaleMs + TICK_MS)
   const inPartition = await audit()
   heal()
-  const deadline = variant === 'sketch' ? net.now : net.now + TIMEOUT_MS // the sketch has no repair to wait for
+  const deadline = variant === 'sketch' ? net.now : net.now + TIMEOUT_MS // the baseline has no repair to wait for
   let staleAfterHealing = 0
   do {
     await net.sleep(250)

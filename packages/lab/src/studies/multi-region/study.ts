@@ -41,7 +41,7 @@ export function loadTrace(data: DataFolder, random: Random, length: number): num
  */
 const PAGE_BYTES = 20_000
 const PLOTTED_MS = [0, 25, 50, 75, 100, 125, 150, 175, 200, 250, 300, 400, 500, 600, 700, 800, 900, 1000]
-const LABELS = { cache: 'cache()', store: 'Replicated store', topic: 'Topic', sketch: 'The notes’ rule' }
+const LABELS = { cache: 'cache()', store: 'Replicated store', topic: 'Topic', sketch: 'The baseline' }
 
 const claims: readonly StudyClaim[] = [
   {
@@ -74,13 +74,13 @@ const claims: readonly StudyClaim[] = [
   },
   unsourced(
     'sketch-200-ms',
-    'that a Redis deployment reaches 95 % of nodes in 200 ms; here, our reading of their sample code',
+    'that a Redis deployment reaches 95 % of nodes in 200 ms; here, the baseline',
     'sketch-in-200-ms-percent',
     95,
   ),
   unsourced(
     'sketch-consistency',
-    '99.95 % consistency for that deployment; here, the servers that our reading of their sample code reaches',
+    '99.95 % consistency for that deployment; here, the servers that the baseline reaches',
     'sketch-reached-percent',
     99.95,
   ),
@@ -113,7 +113,7 @@ const claims: readonly StudyClaim[] = [
 ]
 
 function unsourced(id: string, claim: string, measure: string, min: number): StudyClaim {
-  const text = `The notes claim, without a source, ${claim}`
+  const text = `An unsourced report claims ${claim}`
   return { id, text, measure, published: min, unit: '%', provenance: 'unsourced', band: { min } }
 }
 
@@ -198,11 +198,16 @@ export const study: Study<Parameter | 'compare'> = {
 
     const valueOf = (variant: Variant, name: string): number => measurements[`${variant}-${name}`] ?? 0
     const compare = (name: string, digits: number, unit = ''): string =>
-      variants.map((variant) => `${variant} ${valueOf(variant, name).toFixed(digits)}${unit}`).join(', ')
+      variants
+        .map(
+          (variant) =>
+            `${variant === 'sketch' ? 'baseline' : variant} ${valueOf(variant, name).toFixed(digits)}${unit}`,
+        )
+        .join(', ')
     return {
       summary: [
         `Share of ${nodes} servers in ${regionCount} regions that knew of a write 200 ms after its acknowledgement: ${compare('in-200-ms-percent', 1, ' %')}.`,
-        `cache() reached the last server after ${valueOf('cache', 'slowest-s').toFixed(2)} s. The notes’ rule reached only ${valueOf('sketch', 'reached-percent').toFixed(1)} % of the servers at all.`,
+        `cache() reached the last server after ${valueOf('cache', 'slowest-s').toFixed(2)} s. The baseline reached ${valueOf('sketch', 'reached-percent').toFixed(1)} % of the servers in the end.`,
         `Stale reads: ${compare('stale-reads-percent', 2, ' %')}. Database loads saved: ${compare('loads-saved-percent', 1, ' %')}.`,
         `Reads that were stale by more than ${maxStaleMs} ms, including those in a partition: ${compare('reads-beyond-bound', 0)}.`,
         ...(context.isReal ? [] : [`Packets between regions per write: ${compare('crossings-per-write', 0)}.`]),

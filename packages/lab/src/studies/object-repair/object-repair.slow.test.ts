@@ -8,7 +8,7 @@ import { study } from './study.ts'
 describe('object-repair', () => {
   const small = runStudy(study, { size: 'small', data: process.env['HEARSAY_DATA'] })
 
-  it('repairs every kind of fault, which the notes’ rule does not', async () => {
+  it('repairs every kind of fault, which the baseline does not', async () => {
     const run = await small
     expect(failuresOf(run)).toEqual([])
     expect(run.measurements['sketch-wrong-objects']?.value).toBeGreaterThan(0)

@@ -49,9 +49,9 @@ export const study: Study<Parameter> = {
     claim('guarantee', 'older-overwrites', { max: 0 }, 'No object is overwritten by an older version'),
     claim('guarantee', 'budget-share', { max: 1 }, 'No region exceeds its bandwidth budget'),
     claim('guarantee', 'repaired-objects', { min: 6 }, 'The buckets differed before the repair'),
-    claim('pilot', 'sketch-wrong-objects', { min: 1 }, 'The notes’ rule leaves wrong objects'),
+    claim('pilot', 'sketch-wrong-objects', { min: 1 }, 'The baseline leaves wrong objects'),
     claim('pilot', 'idle-bytes', { max: 500 }, 'Comparing two equal buckets takes a few bytes'),
-    claim('unsourced', 'saved-share', { min: 0.95 }, '95% less traffic to compare'),
+    claim('unsourced', 'saved-share', { min: 0.95 }, 'An unsourced report claims 95% less traffic to compare'),
   ],
   memoryBytes: ({ nodes, objects, changes, objectBytes }) =>
     1e8 + nodes * (objects * (3500 + 150 * nodes) + changes * objectBytes * 20 + nodes * 1e5),
@@ -96,7 +96,7 @@ async function runScenario(context: Context, net: StudyNetwork, names: readonly 
   await Promise.all(running)
   const bytes = (total('comparisonBytes') - before.bytes) / Math.max(1, total('comparisons') - before.runs)
   const listingBytes = (objects + FAULTS.length * changes) * LISTED_BYTES
-  repairAsInTheNotes(sketch.buckets)
+  repairByTimestamp(sketch.buckets)
   const wrong = ours.countWrong()
   const sketchWrong = sketch.countWrong()
   const saved = 1 - bytes / listingBytes
@@ -117,7 +117,7 @@ async function runScenario(context: Context, net: StudyNetwork, names: readonly 
   return {
     summary: [
       `Of ${before.wrong} wrong copies in ${count} regions, ${wrong} were left after ${seconds.toFixed(1)} s, and ${ours.olderOverwrites} were overwritten by an older version.`,
-      `The notes’ rule left ${sketchWrong} wrong copies, and overwrote ${sketch.olderOverwrites} with an older version.`,
+      `The baseline, in which the latest timestamp wins, left ${sketchWrong} wrong copies, and overwrote ${sketch.olderOverwrites} with an older version.`,
       `A comparison took ${Math.round(bytes)} bytes on average, and a full listing takes ${listingBytes}.`,
     ],
     measurements: {
@@ -137,10 +137,10 @@ async function runScenario(context: Context, net: StudyNetwork, names: readonly 
 }
 
 /**
- * Repairs the buckets as the research notes describe: the latest timestamp wins. This method uses no tombstones. It
+ * Repairs the buckets by the baseline's rule: the latest timestamp wins. This method uses no tombstones. It
  * compares listings, not content.
  */
-function repairAsInTheNotes(buckets: readonly MemoryBucket[]): void {
+function repairByTimestamp(buckets: readonly MemoryBucket[]): void {
   for (const key of new Set(buckets.flatMap(({ objects }) => [...objects.keys()]))) {
     const copies = buckets.flatMap(({ objects }) => objects.get(key) ?? [])
     const { info, body } = copies.reduce((a, b) => (b.info.modifiedAt > a.info.modifiedAt ? b : a))

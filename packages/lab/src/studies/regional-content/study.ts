@@ -88,8 +88,8 @@ function runLayers(context: Context, sites: readonly Site[], uniformShare: numbe
 }
 
 /**
- * Simulates the model from the research notes. An item spreads for ten rounds, and each Indian state counts as one
- * unit. The infection probability is 0.8 between states that share a language, and 0.3 otherwise. The notes multiply
+ * Simulates the baseline's model. An item spreads for ten rounds, and each Indian state counts as one
+ * unit. The infection probability is 0.8 between states that share a language, and 0.3 otherwise. The model multiplies
  * this probability by three factors that they never define. This function assumes that each factor is 0.8. It also has
  * to assume which states are contacted.
  */
@@ -251,21 +251,21 @@ export const study: Study<Parameter> = {
     },
     {
       id: 'relevance',
-      text: 'The notes claim, without a source, that 85% of the content reaches the regions of its language.',
+      text: 'An unsourced report claims that 85% of the content reaches the regions of its language.',
       measure: 'weighted-relevant-reach-percent',
       provenance: 'unsourced',
       band: { min: 85 },
     },
     {
       id: 'speed',
-      text: 'The notes claim, without a source, that an item reaches 80% of the relevant users within 30 minutes.',
+      text: 'An unsourced report claims that an item reaches 80% of the relevant users within 30 minutes.',
       measure: 'weighted-delay-p80-s',
       provenance: 'unsourced',
       band: { max: 1800 },
     },
     {
       id: 'bandwidth',
-      text: 'The notes claim, without a source, 60% less bandwidth than a uniform broadcast.',
+      text: 'An unsourced report claims 60% less bandwidth than a uniform broadcast.',
       measure: 'copies-saved-percent',
       provenance: 'unsourced',
       band: { min: 60 },

@@ -175,7 +175,7 @@ export async function simulate(
 }
 
 /**
- * The design from the research notes, taken literally. A search queries only the cell that contains the pickup point,
+ * The baseline. A search queries only the cell that contains the pickup point,
  * and takes the first driver.
  */
 function sketch({ drivers }: Dispatcher): Pick<Dispatcher, 'match'> {

@@ -4,7 +4,7 @@ import type { Point } from './geo-index.ts'
 import { type Outcome, type Parameter, type Search, simulate } from './scenario.ts'
 
 const PICKUPS = 34_061
-const LABELS = { sketch: 'Sketch: own cell only', fixed: 'Fixed cells', adaptive: 'Split and moved cells' } as const
+const LABELS = { sketch: 'Baseline (own cell only)', fixed: 'Fixed cells', adaptive: 'Split and moved cells' } as const
 
 /** Restaurants and drivers, sharded by H3 cell. */
 export const study: Study<Parameter> = {

@@ -4,11 +4,11 @@ import { PLAIN_SWIM, retransmitLimit, suspicionTimeoutMs } from 'hearsay/unstabl
 /** A value for a node's `swim` option. It overrides settings of the `lan` profile. */
 export type Settings = Partial<SwimOptions>
 
-/** Turns the pause tolerance off, so that the suspicion timeouts decide, as in memberlist and in the notes. */
+/** Turns the pause tolerance off, so that the suspicion timeouts decide, as in memberlist. */
 export const MEMBERLIST: Settings = { pauseToleranceMs: 0 }
 
 /**
- * The YAML configuration from the research notes, without the suspicion settings. It also omits two settings that
+ * A YAML configuration proposed for 2,500 nodes, without the suspicion settings. It also omits two settings that
  * hearsay does not support: the compression threshold and the 4,096-byte message size.
  */
 const YAML = {
@@ -21,11 +21,11 @@ const YAML = {
 } as const satisfies Settings
 
 /**
- * Returns the SWIM settings that the research notes propose, adapted to the cluster size. The YAML configuration in the
- * notes is ambiguous: it gives two suspicion timeouts (3 periods and 60 s). Each `yaml-` entry is one interpretation.
- * The `sketch` entry matches the `ProductionSWIM` class in the notes, which has no Lifeguard or push/pull.
+ * Returns the SWIM settings of the baselines, adapted to the cluster size. The YAML configuration
+ * is ambiguous: it gives two suspicion timeouts (3 periods and 60 s). Each `yaml-` entry is one interpretation.
+ * The `sketch` entry is plain SWIM, which has no Lifeguard or push/pull.
  */
-export function settingsOfTheNotes(
+export function baselineSettings(
   nodes: number,
 ): Record<'sketch' | 'yaml-3-periods' | 'yaml-60-s' | 'yaml-scaled', Settings> {
   const { probeIntervalMs } = YAML

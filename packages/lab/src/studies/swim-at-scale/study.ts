@@ -3,20 +3,20 @@ import { recommendSettings } from '../planner.ts'
 import { meanOf, quantile, type Study, type StudyContext, type StudyResult } from '../study.ts'
 import { claims } from './claims.ts'
 import { LATENCY_MS, runTrial, type TrialResult, type TrialSetup } from './layer-trial.ts'
-import { MEMBERLIST, type Settings, settingsOfTheNotes } from './settings.ts'
+import { MEMBERLIST, type Settings, baselineSettings } from './settings.ts'
 import { runWholeNodes, type WholeNodeResult } from './whole-nodes.ts'
 
 type Parameter = 'layerNodes' | 'loss' | 'crashes' | 'pauses' | 'pauseSeconds' | 'targetSeconds' | 'speedUp'
 
 /**
- * The study that compares SWIM configurations for large clusters: the research notes' settings, memberlist's rules,
+ * The study that compares SWIM configurations for large clusters: four baselines, memberlist's rules,
  * hearsay's defaults and the planner's recommendation.
  */
 export const study: Study<Parameter> = {
   name: 'swim-at-scale',
   title: 'SWIM settings for a large cluster',
   question:
-    'What detection time, false positives and bandwidth do the notes’ settings give, and what does plan recommend?',
+    'What detection time, false positives and bandwidth do different SWIM settings give, and what does the planner recommend?',
   seconds: 12,
   parameters: {
     nodes: { default: 16, min: 4, max: 500, integer: true, description: 'Whole nodes that run the failure log' },
@@ -47,20 +47,20 @@ async function run(context: StudyContext<Parameter>): Promise<StudyResult> {
   progress(0, 'searching for settings')
   const plan = await recommend(context, setup)
   const trials = new Map<string, TrialResult>()
-  const compared = { ...settingsOfTheNotes(layerNodes), memberlist: MEMBERLIST, default: {}, plan: plan.swim }
+  const compared = { ...baselineSettings(layerNodes), memberlist: MEMBERLIST, default: {}, plan: plan.swim }
   for (const [name, settings] of Object.entries(compared)) {
     progress(0.25 + 0.09 * trials.size, `${name} with ${layerNodes} nodes`)
     trials.set(name, await runTrial(settings, setup))
   }
   const idleRate = async (size: number): Promise<number> => {
     const idle = { ...setup, nodes: size, loss: 0, crashes: 0, pausesMs: [] }
-    return (await runTrial(settingsOfTheNotes(size)['yaml-scaled'], idle)).datagramsPerSecond
+    return (await runTrial(baselineSettings(size)['yaml-scaled'], idle)).datagramsPerSecond
   }
   const growth = (await idleRate(2 * layerNodes)) / (await idleRate(Math.round(layerNodes / 10)))
 
   progress(0.9, `${nodes} whole nodes`)
   const whole = new Map<string, WholeNodeResult>()
-  const wholeSettings = { 'yaml-3-periods': settingsOfTheNotes(nodes)['yaml-3-periods'], plan: plan.swim }
+  const wholeSettings = { 'yaml-3-periods': baselineSettings(nodes)['yaml-3-periods'], plan: plan.swim }
   const wholeSetup = { nodes, isolationMs: 4000, speedUp }
   for (const [name, settings] of Object.entries(wholeSettings))
     whole.set(name, await context.withNetwork({ loss }, (net) => runWholeNodes(net, settings, wholeSetup)))

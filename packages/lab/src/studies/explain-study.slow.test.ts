@@ -1,0 +1,60 @@
+import { stripVTControlCharacters } from 'node:util'
+import { describe, expect, it } from 'vitest'
+import { Output } from '../../../agent/src/cli/output/output.ts'
+import { printStudy } from '../cli/studies/print-study.ts'
+import { evaluateClaims } from '../experiments/evaluate-claims.ts'
+import { studies } from './index.ts'
+import { INTRODUCTIONS, type Introduction } from './introductions.ts'
+import { compareMethods } from './lightning/study.ts'
+import { runStudy, type StudyRun } from './run-study.ts'
+import type { Study } from './study.ts'
+
+/** Prints a run, checks that it fits 80 columns, and returns the text as one line. */
+function printed(study: Study, run: StudyRun, hasClaims = false): string {
+  let text = ''
+  printStudy(new Output('human', (more) => (text += stripVTControlCharacters(more))), study, run, hasClaims, 80)
+  expect(text.split('\n').filter((line) => line.length > 80)).toEqual([])
+  expect(text).not.toMatch(/undefined|NaN|\bnotes\b/)
+  return text.replace(/\s+/g, ' ')
+}
+
+/** Returns the run with only the claims of one provenance, each with a measurement outside its range. */
+function contradict(study: Study, run: StudyRun, provenance: string): StudyRun {
+  const claims = study.claims
+    .filter((claim) => claim.provenance === provenance)
+    .flatMap((claim) => {
+      const value = claim.band.max === undefined ? (claim.band.min ?? 0) - 1 : claim.band.max + 1
+      return evaluateClaims({ id: study.name, claims: [claim] }, { [claim.measure]: { value } })
+    })
+  return { ...run, claims }
+}
+
+describe('the output of a study', () => {
+  it.each(studies)('$name fits 80 columns, and its conclusion follows the result', async (study) => {
+    const { system, rows, differences } = INTRODUCTIONS[study.name] as Introduction
+    const run = await runStudy(study, { size: 'small' })
+    const text = printed(study, run)
+    for (const part of [study.question, system, 'Every guarantee', ...rows.map(([label]) => `${label} │`)])
+      expect(text).toContain(part)
+    expect(text).not.toMatch(/nodes=|Regression guards|We measured/)
+    expect(printed(study, run, true)).toMatch(/nodes=.*Guarantees/)
+
+    const broken = printed(study, contradict(study, run, 'guarantee'))
+    expect(broken).toContain('This run breaks a guarantee.')
+    expect(broken).not.toContain('Every guarantee')
+
+    const differing = printed(study, contradict(study, run, 'unsourced'))
+    expect(differing).toMatch(/reproduces 0 of.*An unsourced report claims.*We measured/)
+    for (const reason of Object.values(differences)) expect(differing).toContain(reason)
+  })
+
+  it.each([
+    [1, 1, /^Yes/],
+    [1, 3, /^Only in speed/],
+    [3, 1, /^Only in traffic/],
+    [3, 3, /^No/],
+  ])('says whether reconciliation in %d s and %d bytes beats flooding', (seconds, bytes, answer) => {
+    const flooding = { 'staggered-mean-s': 2, 'staggered-bytes': 2 }
+    expect(compareMethods({ ...flooding, 'reconciled-mean-s': seconds, 'reconciled-bytes': bytes })).toMatch(answer)
+  })
+})
