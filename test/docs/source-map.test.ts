@@ -14,7 +14,7 @@ function announcedSeconds(command: string): number {
 }
 
 describe('the source map', () => {
-  it('has a lab command for every line of the research notes', () => {
+  it('has a lab command for every line of the source document', () => {
     const firstLines = [...rows.map(({ firstLine }) => firstLine), LINES_IN_NOTES + 1]
     expect(firstLines).toEqual([1, ...rows.map(({ lastLine }) => lastLine + 1)])
   })

@@ -12,7 +12,7 @@ export type { Measurement, Measurements } from './measurement.ts'
  * - `pilot`: a regression guard. Its range comes from an earlier run, or is a bound that we chose. Such a bound is a
  *   guard even if a published figure stands beside it.
  * - `memory`: a published figure that was not checked against its source. It never passes or fails.
- * - `unsourced`: a company's figure for which the research notes give no source. It never passes or fails. A run only
+ * - `unsourced`: a figure that is attributed to a company without a source. It never passes or fails. A run only
  *   shows whether the model reaches the figure.
  */
 export type Provenance = 'guarantee' | 'source' | 'formula' | 'pilot' | 'memory' | 'unsourced'

@@ -17,13 +17,14 @@ export function printClaims({ section, check = false, seed, json = false }: Clai
   const chosen = ledger.filter((entry) => section === undefined || entry.section === section)
   const all = chosen.map((entry) => ({ entry, result: check ? entry.run?.run(seed) : undefined }))
   const output = new Output(outputMode(json))
+  if (output.mode === 'human') output.line(`${wrapText(INTRODUCTION, textWidth()).join('\n')}\n`)
   if (output.mode === 'json')
     output.json({ schema: 1, sections: ledgerSections, totals: totalsOf(chosen), entries: all.map(entryJson) })
   else if (output.mode === 'tsv') output.rows([], all.map(plainRow))
   else for (const checked of all) printHuman(output, checked)
   if (output.mode !== 'json') {
     const totals = Object.entries(totalsOf(chosen)).map(([verdict, count]) => `${count} ${verdict}`)
-    const line = `${chosen.length} statements of the research notes: ${totals.join(', ')}\n`
+    const line = `${chosen.length} statements of the source document: ${totals.join(', ')}\n`
     process[output.mode === 'tsv' ? 'stderr' : 'stdout'].write(line) // a pipe receives only rows
   }
   const contradicted = all.filter(({ entry, result }) => result !== undefined && result.verdict !== entry.verdict)
@@ -82,6 +83,8 @@ function textWidth(): number {
   return Math.min(100, terminalSize(process.stdout).columns) - INDENT.length
 }
 
+const INTRODUCTION =
+  'This ledger assesses the source document, an overview of gossip protocols from which hearsay started. The document cites no sources, and is not distributed with hearsay. Each entry restates one of its claims, and gives the reason for our verdict after the arrow.'
 const ID_WIDTH = 8
 const INDENT = '  '
 

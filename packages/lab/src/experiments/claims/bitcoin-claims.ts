@@ -1,7 +1,7 @@
 import { at, type LedgerEntry } from './ledger-entry.ts'
 import { monthlyTrafficRun, stormRateRun } from './runs/bitcoin-runs.ts'
 
-/** Assessments of the claims about Bitcoin and Lightning in section A4 of the research notes. */
+/** Assessments of the claims about Bitcoin and Lightning in section A4 of the source document. */
 export const bitcoinClaims: readonly LedgerEntry[] = [
   {
     ...at('A4', 444),
@@ -91,7 +91,7 @@ export const bitcoinClaims: readonly LedgerEntry[] = [
     statement: 'The connectivity that Bitcoin maintains during attacks.',
     method: 'not checkable',
     verdict: 'unverifiable',
-    reason: 'The notes name neither the attacks, nor a measure of connectivity, nor a source.',
+    reason: 'The document names neither the attacks, nor a measure of connectivity, nor a source.',
     provenance: 'unsourced',
   },
   {

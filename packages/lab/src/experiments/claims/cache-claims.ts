@@ -1,6 +1,6 @@
 import { at, type LedgerEntry } from './ledger-entry.ts'
 
-/** The statements about cache invalidation (section A9 of the research notes), with their assessments. */
+/** The statements about cache invalidation (section A9 of the source document), with their assessments. */
 export const cacheClaims: readonly LedgerEntry[] = [
   {
     ...at('A9', 1480),
@@ -18,7 +18,7 @@ export const cacheClaims: readonly LedgerEntry[] = [
     method: 'public record',
     verdict: 'dubious',
     reason:
-      'The size is feasible, but Redis Cluster’s own gossip carries membership and slot ownership. The operator, whom the notes do not name, would have had to add the invalidations.',
+      'The size is feasible, but Redis Cluster’s own gossip carries membership and slot ownership. The operator, whom the document does not name, would have had to add the invalidations.',
     provenance: 'source',
     sources: [
       'https://github.com/redis/redis-doc/blob/1044224477fceacc5af56a636b0a7495d19e533c/docs/reference/cluster-spec.md',
@@ -30,7 +30,7 @@ export const cacheClaims: readonly LedgerEntry[] = [
     method: 'simulation',
     verdict: 'plausible',
     reason:
-      'No source is given, but cache() reaches the figure in the study, even across ten regions. The notes do not say that the deployment runs their sample code.',
+      'No source is given, but cache() reaches the figure in the study, even across ten regions. The document does not say that the deployment runs its sample code.',
     provenance: 'pilot',
     study: { name: 'multi-region', claim: 'cache-is-fast' },
   },
@@ -40,7 +40,7 @@ export const cacheClaims: readonly LedgerEntry[] = [
     method: 'not checkable',
     verdict: 'unverifiable',
     reason:
-      'The notes give no source, and define neither what is counted nor when. The study measures stale reads for four designs.',
+      'The document gives no source, and defines neither what is counted nor when. The study measures stale reads for four designs.',
     provenance: 'unsourced',
   },
   {

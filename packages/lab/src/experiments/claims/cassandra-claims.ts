@@ -1,7 +1,7 @@
 import { at, type LedgerEntry } from './ledger-entry.ts'
 import { networkShareRun } from './runs/cassandra-runs.ts'
 
-/** The assessed statements about Cassandra, from section A2 of the research notes. */
+/** The assessed statements about Cassandra, from section A2 of the source document. */
 export const cassandraClaims: readonly LedgerEntry[] = [
   {
     ...at('A2', 278),
@@ -70,7 +70,7 @@ export const cassandraClaims: readonly LedgerEntry[] = [
     method: 'simulation',
     verdict: 'dubious',
     reason:
-      'Not with Cassandra’s defaults: at φ = 8 a member is convicted after 18.4 mean intervals. The notes do not give Netflix’s settings, and the study does reach the figure with four rounds of gossip per second.',
+      'Not with Cassandra’s defaults: at φ = 8 a member is convicted after 18.4 mean intervals. The document does not give Netflix’s settings, and the study does reach the figure with four rounds of gossip per second.',
     provenance: 'source',
     experiment: 'phi-cassandra',
     study: { name: 'cassandra', claim: 'ten-seconds' },

@@ -1,7 +1,7 @@
 import { at, type LedgerEntry } from './ledger-entry.ts'
 import { coverageRun, falseContactsRun } from './runs/tracing-runs.ts'
 
-/** Our assessment of the claims about flash sales and contact tracing in section A8 of the research notes. */
+/** Our assessment of the claims about flash sales and contact tracing in section A8 of the source document. */
 export const commerceClaims: readonly LedgerEntry[] = [
   {
     ...at('A8', 990),
@@ -36,7 +36,7 @@ export const commerceClaims: readonly LedgerEntry[] = [
     method: 'simulation',
     verdict: 'plausible',
     reason:
-      "With escrowed rights nothing is oversold. The notes' own code oversells whenever its forecast ratios add up to more than 1. Flipkart's actual rate is unknown.",
+      "With escrowed rights nothing is oversold. The document’s own code oversells whenever its forecast ratios add up to more than 1. Flipkart's actual rate is unknown.",
     provenance: 'guarantee',
     study: { name: 'flash-sale', claim: 'never-oversold' },
   },
@@ -46,7 +46,7 @@ export const commerceClaims: readonly LedgerEntry[] = [
     method: 'simulation',
     verdict: 'plausible',
     reason:
-      'The other nodes keep selling. The notes do not say what happens to the stock of the failed ones: with fixed quotas it stays unsold, and a Stock recovers most of it.',
+      'The other nodes keep selling. The document does not say what happens to the stock of the failed ones: with fixed quotas it stays unsold, and a Stock recovers most of it.',
     provenance: 'pilot',
     study: { name: 'flash-sale', claim: 'unsold-after-failures' },
   },
@@ -97,7 +97,7 @@ export const commerceClaims: readonly LedgerEntry[] = [
     method: 'formula',
     verdict: 'dubious',
     reason:
-      'The notes do not define coverage. If it means users, it would take about 950 million, four times as many as the notes report.',
+      'The document does not define coverage. If it means users, it would take about 950 million, four times as many as the document reports.',
     provenance: 'formula',
     run: coverageRun,
   },

@@ -1,6 +1,6 @@
 import { at, type LedgerEntry } from './ledger-entry.ts'
 
-/** The statements about Consul from section A3 of the research notes, each with its assessment. */
+/** The statements about Consul from section A3 of the source document, each with its assessment. */
 export const consulClaims: readonly LedgerEntry[] = [
   {
     ...at('A3', 370),
@@ -8,7 +8,7 @@ export const consulClaims: readonly LedgerEntry[] = [
     method: 'public record',
     verdict: 'right',
     reason:
-      'Its documentation and source code confirm this. The pools spread only membership, though: services are in the catalog, and are not gossiped as the notes say.',
+      'Its documentation and source code confirm this. The pools spread only membership, though: services are in the catalog, and are not gossiped as the document says.',
     provenance: 'source',
   },
   {
@@ -70,7 +70,7 @@ export const consulClaims: readonly LedgerEntry[] = [
     method: 'not checkable',
     verdict: 'unverifiable',
     reason:
-      'The notes do not say which nodes the mesh would connect. Sending to 4 peers instead of all saves the stated share above 4,000 members. That fits all nodes of 50 data centers, but not their servers alone.',
+      'The document does not say which nodes the mesh would connect. Sending to 4 peers instead of all saves the stated share above 4,000 members. That fits all nodes of 50 data centers, but not their servers alone.',
     provenance: 'unsourced',
   },
   {
@@ -153,7 +153,7 @@ export const consulClaims: readonly LedgerEntry[] = [
     method: 'simulation',
     verdict: 'plausible',
     reason:
-      'The notes do not say what was measured. Lifeguard, which Consul uses, has a published reduction of 98.5 % for slow members.',
+      'The document does not say what was measured. Lifeguard, which Consul uses, has a published reduction of 98.5 % for slow members.',
     provenance: 'source',
     experiment: 'lifeguard',
   },

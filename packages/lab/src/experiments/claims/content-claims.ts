@@ -1,17 +1,17 @@
 import { at, type LedgerCheck, type LedgerEntry } from './ledger-entry.ts'
 
-/** The vertical video resolutions from the example at line 928 of the research notes. */
+/** The vertical video resolutions from the example at line 928 of the source document. */
 const QUALITY_LEVELS = [240, 480, 720, 1080, 1440, 2160]
 
 const qualityLevelsRun: LedgerCheck = {
-  description: 'Counts the quality levels in the notes’ sample code.',
+  description: 'Counts the quality levels in the document’s sample code.',
   run: () => ({
     figures: { listed: { value: QUALITY_LEVELS.length }, claimed: { value: 6 } },
     verdict: QUALITY_LEVELS.length === 6 ? 'right' : 'wrong',
   }),
 }
 
-/** The statements about ShareChat and Hotstar from section A8 of the research notes, each with its assessment. */
+/** The statements about ShareChat and Hotstar from section A8 of the source document, each with its assessment. */
 export const contentClaims: readonly LedgerEntry[] = [
   {
     ...at('A8', 831),
@@ -35,7 +35,7 @@ export const contentClaims: readonly LedgerEntry[] = [
     statement: 'ShareChat receives a stated number of new items of content per day.',
     method: 'not checkable',
     verdict: 'unverifiable',
-    reason: 'The notes give no source.',
+    reason: 'The document gives no source.',
     provenance: 'unsourced',
   },
   {
@@ -53,7 +53,7 @@ export const contentClaims: readonly LedgerEntry[] = [
     method: 'not checkable',
     verdict: 'unverifiable',
     reason:
-      'The notes give no source. In a model, weighting peers by language saves little by itself. A saving of the claimed order also requires that servers forward only the content in their own language.',
+      'The document gives no source. In a model, weighting peers by language saves little by itself. A saving of the claimed order also requires that servers forward only the content in their own language.',
     provenance: 'unsourced',
     study: { name: 'regional-content', claim: 'bandwidth' },
   },
@@ -87,7 +87,7 @@ export const contentClaims: readonly LedgerEntry[] = [
     statement: 'Hotstar’s viewers are in a stated number of cities and towns.',
     method: 'not checkable',
     verdict: 'unverifiable',
-    reason: 'The notes give no source.',
+    reason: 'The document gives no source.',
     provenance: 'unsourced',
   },
   {
@@ -97,7 +97,7 @@ export const contentClaims: readonly LedgerEntry[] = [
     method: 'simulation',
     verdict: 'dubious',
     reason:
-      'The viewer’s own link is not an input. The notes leave the calculation open; with the highest level that the mean allows, viewers with a weak signal stall, and a viewer that decides alone rebuffers less.',
+      'The viewer’s own link is not an input. The document leaves the calculation open; with the highest level that the mean allows, viewers with a weak signal stall, and a viewer that decides alone rebuffers less.',
     provenance: 'pilot',
     study: { name: 'live-streaming', claim: 'mean-is-optimal' },
   },
@@ -120,7 +120,7 @@ export const contentClaims: readonly LedgerEntry[] = [
     method: 'not checkable',
     verdict: 'unverifiable',
     reason:
-      'The notes give no source. In a model, reports reach a cell within the claimed time if rounds are short, but they do not reduce rebuffering.',
+      'The document gives no source. In a model, reports reach a cell within the claimed time if rounds are short, but they do not reduce rebuffering.',
     provenance: 'unsourced',
     study: { name: 'live-streaming', claim: 'propagation' },
   },

@@ -2,7 +2,7 @@ import { at, type LedgerEntry } from './ledger-entry.ts'
 
 const name = 'ethereum'
 
-/** The assessed statements from section A7 of the research notes: Ethereum. */
+/** The assessed statements from section A7 of the source document: Ethereum. */
 export const ethereumClaims: readonly LedgerEntry[] = [
   {
     ...at('A7', 644),
@@ -63,7 +63,7 @@ export const ethereumClaims: readonly LedgerEntry[] = [
     method: 'simulation',
     verdict: 'dubious',
     reason:
-      'Ethereum does not send headers first, and the notes’ code sends the whole block anyway, which saves nothing. Fetching each body once, as the study does, saves about 90% of that code’s bytes.',
+      'Ethereum does not send headers first, and the document’s code sends the whole block anyway, which saves nothing. Fetching each body once, as the study does, saves about 90% of that code’s bytes.',
     provenance: 'pilot',
     study: { name, claim: 'bytes-saved-share' },
   },
@@ -90,7 +90,7 @@ export const ethereumClaims: readonly LedgerEntry[] = [
     statement: 'An NFT launch delayed the propagation of blocks by several seconds.',
     method: 'not checkable',
     verdict: 'unverifiable',
-    reason: 'The notes name neither the launch nor a measurement.',
+    reason: 'The document names neither the launch nor a measurement.',
     provenance: 'unsourced',
   },
   {
@@ -98,7 +98,7 @@ export const ethereumClaims: readonly LedgerEntry[] = [
     statement: 'Ethereum responded to that congestion with an emergency upgrade of its gossip protocol.',
     method: 'public record',
     verdict: 'dubious',
-    reason: 'The notes do not name the upgrade, and we know of no such emergency upgrade in 2022.',
+    reason: 'The document does not name the upgrade, and we know of no such emergency upgrade in 2022.',
     provenance: 'memory',
   },
   {

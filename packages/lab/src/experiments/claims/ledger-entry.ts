@@ -3,7 +3,7 @@ import type { LedgerSection } from './ledger-sections.ts'
 
 /**
  * The assessment of a statement. `wrong` means that evidence which we trust refutes every reasonable reading. A model
- * with our own assumptions, or another unsourced figure from the notes, makes a statement `dubious` at most.
+ * with our own assumptions, or another unsourced figure from the document, makes a statement `dubious` at most.
  * `unverifiable` means that the statement has no source and outsiders cannot check it.
  */
 export type LedgerVerdict = 'right' | 'plausible' | 'dubious' | 'wrong' | 'unverifiable'
@@ -21,27 +21,27 @@ export interface CheckResult {
   readonly verdict: LedgerVerdict
 }
 
-/** A computation that checks a statement from the research notes. It takes about a second. */
+/** A computation that checks a statement from the source document. It takes about a second. */
 export interface LedgerCheck {
   /** A one-sentence description of the computation. */
   readonly description: string
   readonly run: (seed: number) => CheckResult
 }
 
-/** A statement from the research notes, together with our assessment of it. */
+/** A statement from the source document, together with our assessment of it. */
 export interface LedgerEntry {
   /**
-   * The statement's section and line in the research notes, such as "A1-60". If the line contains several statements,
+   * The statement's section and line in the source document, such as "A1-60". If the line contains several statements,
    * the id ends with a letter.
    */
   readonly id: string
   readonly section: LedgerSection
-  /** The line number in the notes. */
+  /** The line number in the document. */
   readonly line: number
   /**
-   * The statement, paraphrased from the research notes. It must not say more than the notes do: a result that they
-   * report for a company is not a claim about their sample code. Unverifiable figures are left out, so that nobody
-   * quotes them as facts.
+   * The statement, paraphrased from the source document. It must not say more than the document does: a result that
+   * it reports for a company is not a claim about its sample code. Unverifiable figures are left out, so that
+   * nobody quotes them as facts.
    */
   readonly statement: string
   readonly method: CheckMethod
@@ -65,7 +65,7 @@ export interface LedgerEntry {
   readonly run?: LedgerCheck
 }
 
-/** Returns the fields that locate a statement in the notes. */
+/** Returns the fields that locate a statement in the document. */
 export function at(section: LedgerSection, line: number, letter = ''): Pick<LedgerEntry, 'id' | 'section' | 'line'> {
   return { id: `${section}-${line}${letter}`, section, line }
 }

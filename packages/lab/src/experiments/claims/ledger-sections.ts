@@ -1,4 +1,4 @@
-/** The topic of each section of the research notes. Lists only the sections that the ledger covers. */
+/** The topic of each section of the source document. Lists only the sections that the ledger covers. */
 export const ledgerSections = {
   A1: 'history and theory',
   A2: 'Cassandra',
@@ -11,5 +11,5 @@ export const ledgerSections = {
   A9: 'SWIM, caches and partitions',
 } as const
 
-/** A section of the research notes. */
+/** A section of the source document. */
 export type LedgerSection = keyof typeof ledgerSections

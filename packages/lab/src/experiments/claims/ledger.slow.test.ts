@@ -4,7 +4,7 @@ import { ledger } from './ledger.ts'
 import { ledgerSections } from './ledger-sections.ts'
 
 describe('ledger', () => {
-  it('has unique entries in the order of the notes', () => {
+  it('has unique entries in the order of the document', () => {
     expect(new Set(ledger.map(({ id }) => id)).size).toBe(ledger.length)
     for (const section of Object.keys(ledgerSections)) {
       const lines = ledger.filter((entry) => entry.section === section).map(({ line }) => line)

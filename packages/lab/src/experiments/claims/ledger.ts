@@ -15,8 +15,8 @@ import { theoryClaims } from './theory-claims.ts'
 import type { LedgerEntry } from './ledger-entry.ts'
 
 /**
- * The assessment of each statement in the research notes. The notes were this project's starting point. They describe
- * gossip protocols but cite no sources.
+ * The assessment of each statement in the source document. That document is an overview of gossip protocols and the
+ * systems that use them, from which hearsay started. It cites no sources, and is not distributed with hearsay.
  */
 export const ledger: readonly LedgerEntry[] = [
   ...theoryClaims,

@@ -1,6 +1,6 @@
 import { at, type LedgerEntry } from './ledger-entry.ts'
 
-/** The statements about WhatsApp (section A8 of the research notes), with their assessments. */
+/** The statements about WhatsApp (section A8 of the source document), with their assessments. */
 export const messagingClaims: readonly LedgerEntry[] = [
   {
     ...at('A8', 732),
@@ -32,7 +32,7 @@ export const messagingClaims: readonly LedgerEntry[] = [
     method: 'public record',
     verdict: 'plausible',
     reason:
-      'The notes give no period. The order of magnitude fits the busiest hours: WhatsApp reported over 20 billion messages in India for the whole of 31 December 2019.',
+      'The document gives no period. The order of magnitude fits the busiest hours: WhatsApp reported over 20 billion messages in India for the whole of 31 December 2019.',
     provenance: 'source',
     sources: [
       'https://www.thehindu.com/sci-tech/technology/internet/whatsapp-users-in-india-sent-20-billion-messages-on-new-year-s-eve/article30468619.ece',
@@ -69,7 +69,7 @@ export const messagingClaims: readonly LedgerEntry[] = [
     method: 'formula',
     verdict: 'plausible',
     reason:
-      'It works if the stored message is delivered when the phone returns, which the sample does not show. The notes do not say that the retries alone are enough: in the messaging study, an outage often spans all five.',
+      'It works if the stored message is delivered when the phone returns, which the sample does not show. The document does not say that the retries alone are enough: in the messaging study, an outage often spans all five.',
     provenance: 'pilot',
   },
   {
@@ -78,7 +78,7 @@ export const messagingClaims: readonly LedgerEntry[] = [
     method: 'not checkable',
     verdict: 'unverifiable',
     reason:
-      'The notes give neither a source nor a period. A short spike can be many times the usual rate even if the day’s total is not.',
+      'The document gives neither a source nor a period. A short spike can be many times the usual rate even if the day’s total is not.',
     provenance: 'unsourced',
   },
   {
@@ -87,7 +87,7 @@ export const messagingClaims: readonly LedgerEntry[] = [
     method: 'not checkable',
     verdict: 'unverifiable',
     reason:
-      'No source is given, and the notes do not say whether phones that are offline count. In the study, they keep the share far lower.',
+      'No source is given, and the document does not say whether phones that are offline count. In the study, they keep the share far lower.',
     provenance: 'unsourced',
     study: { name: 'messaging', claim: 'first-attempt-share' },
   },
@@ -105,7 +105,7 @@ export const messagingClaims: readonly LedgerEntry[] = [
     statement: 'The infrastructure cost much less than with traditional scaling.',
     method: 'not checkable',
     verdict: 'unverifiable',
-    reason: 'The notes give neither a source nor the alternative that they compare with.',
+    reason: 'The document gives neither a source nor the alternative that it compares with.',
     provenance: 'unsourced',
   },
 ]

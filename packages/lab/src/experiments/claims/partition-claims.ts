@@ -1,7 +1,7 @@
 import { at, type LedgerEntry } from './ledger-entry.ts'
 
 /**
- * Assessments of the statements in section A9 of the research notes. That section covers partitions and region outages.
+ * Assessments of the statements in section A9 of the source document, which covers partitions and region outages.
  */
 export const partitionClaims: readonly LedgerEntry[] = [
   {
@@ -10,7 +10,7 @@ export const partitionClaims: readonly LedgerEntry[] = [
     method: 'simulation',
     verdict: 'plausible',
     reason:
-      'It can work if relayed heartbeats count, which the notes leave open. If only direct contacts count, every node of a large, healthy cluster becomes read-only, as the cassandra study shows.',
+      'It can work if relayed heartbeats count, which the document leaves open. If only direct contacts count, every node of a large, healthy cluster becomes read-only, as the cassandra study shows.',
     provenance: 'pilot',
     experiment: 'endpoint-gossip',
   },
@@ -29,7 +29,7 @@ export const partitionClaims: readonly LedgerEntry[] = [
     method: 'public record',
     verdict: 'dubious',
     reason:
-      'In Cassandra, each read or write succeeds or fails according to its consistency level. The operator, whom the notes do not name, would have had to add a read-only mode.',
+      'In Cassandra, each read or write succeeds or fails according to its consistency level. The operator, whom the document does not name, would have had to add a read-only mode.',
     provenance: 'source',
     sources: [
       'https://github.com/apache/cassandra/blob/0aad2e9e864df87d64007961b9cbb7cda8164fec/doc/modules/cassandra/pages/architecture/dynamo.adoc',

@@ -2,7 +2,7 @@ import { at, type LedgerEntry } from './ledger-entry.ts'
 
 const name = 'ride-matching'
 
-/** The claims about Ringpop (section A6 of the research notes), with their assessments. */
+/** The claims about Ringpop (section A6 of the source document), with their assessments. */
 export const ringpopClaims: readonly LedgerEntry[] = [
   {
     ...at('A6', 582),
@@ -51,7 +51,7 @@ export const ringpopClaims: readonly LedgerEntry[] = [
     method: 'public record',
     verdict: 'right',
     reason:
-      'The interval is right, but each of n nodes checks only with the probability 3/n. It needs a discovery provider, because a node’s own member list, which the notes’ code uses, cannot show the other side.',
+      'The interval is right, but each of n nodes checks only with the probability 3/n. It needs a discovery provider, because a node’s own member list, which the document’s code uses, cannot show the other side.',
     provenance: 'source',
   },
   {
@@ -87,7 +87,7 @@ export const ringpopClaims: readonly LedgerEntry[] = [
     statement: 'Ringpop uses a given share less memory than Uber’s previous service discovery.',
     method: 'not checkable',
     verdict: 'unverifiable',
-    reason: 'The notes name neither the previous system nor a source.',
+    reason: 'The document names neither the previous system nor a source.',
     provenance: 'unsourced',
   },
   {

@@ -3,7 +3,7 @@ import { at, type LedgerEntry } from './ledger-entry.ts'
 const UNVERIFIABLE = { method: 'not checkable', verdict: 'unverifiable', provenance: 'unsourced' } as const
 const RECALLED = { method: 'public record', provenance: 'memory' } as const
 
-/** The assessed statements about S3, DynamoDB and database repair (section A5 of the research notes). */
+/** The assessed statements about S3, DynamoDB and database repair (section A5 of the source document). */
 export const storageClaims: readonly LedgerEntry[] = [
   {
     ...at('A5', 501),
@@ -11,7 +11,7 @@ export const storageClaims: readonly LedgerEntry[] = [
     statement: 'S3 keeps its regions consistent with gossip-inspired protocols that compare Merkle trees.',
     verdict: 'dubious',
     reason:
-      'We know of no public evidence. The published use of gossip in S3 is for server state, and the notes omit its outage of 20 July 2008, when gossip spread one corrupted bit.',
+      'We know of no public evidence. The published use of gossip in S3 is for server state, and the document omits its outage of 20 July 2008, when gossip spread one corrupted bit.',
     experiment: 'corrupted-state',
   },
   {
@@ -40,7 +40,7 @@ export const storageClaims: readonly LedgerEntry[] = [
     ...at('A5', 558),
     ...UNVERIFIABLE,
     statement: 'Amazon’s object store repairs a stated number of objects every day.',
-    reason: 'The notes give no source, and only AWS could count the repairs.',
+    reason: 'The document gives no source, and only AWS could count the repairs.',
   },
   {
     ...at('A5', 559),
@@ -65,7 +65,7 @@ export const storageClaims: readonly LedgerEntry[] = [
     method: 'public record',
     verdict: 'plausible',
     reason:
-      'The notes report this of unnamed clusters. It needs a daily repair, or hints and read repair that fix nearly everything. A weekly repair alone would reach a seventh within a day.',
+      'The document reports this of unnamed clusters. It needs a daily repair, or hints and read repair that fix nearly everything. A weekly repair alone would reach a seventh within a day.',
     provenance: 'memory',
   },
   {
@@ -74,7 +74,7 @@ export const storageClaims: readonly LedgerEntry[] = [
     method: 'not checkable',
     verdict: 'unverifiable',
     reason:
-      'The notes report a result of unnamed clusters, not a bound. The share depends on the damage and on throttling: repair streams whole leaves of the Merkle tree, about 30 partitions for one damaged partition in a million.',
+      'The document reports a result of unnamed clusters, not a bound. The share depends on the damage and on throttling: repair streams whole leaves of the Merkle tree, about 30 partitions for one damaged partition in a million.',
     provenance: 'unsourced',
     experiment: 'reconcile-merkle',
   },
@@ -82,7 +82,7 @@ export const storageClaims: readonly LedgerEntry[] = [
     ...at('A5', 1454),
     ...UNVERIFIABLE,
     statement: 'Cassandra’s replicas reach a stated percentage of consistency.',
-    reason: 'The notes define neither what is counted nor when.',
+    reason: 'The document defines neither what is counted nor when.',
   },
   {
     ...at('A5', 1457),

@@ -1,7 +1,7 @@
 import { at, type LedgerEntry } from './ledger-entry.ts'
 import { fixedSuspicionRun } from './runs/swim-settings-runs.ts'
 
-/** The assessments of the statements about SWIM in section A9 of the research notes. */
+/** The assessments of the statements about SWIM in section A9 of the source document. */
 export const swimClaims: readonly LedgerEntry[] = [
   {
     ...at('A9', 1184),

@@ -17,7 +17,7 @@ import {
 const DEMERS =
   'Demers et al., Epidemic algorithms for replicated database maintenance, Xerox PARC CSL-89-1, section 1.4'
 
-/** The claims about history and theory (section A1 of the research notes), with their assessments. */
+/** The claims about history and theory (section A1 of the source document), with their assessments. */
 export const theoryClaims: readonly LedgerEntry[] = [
   {
     ...at('A1', 22),
@@ -25,7 +25,7 @@ export const theoryClaims: readonly LedgerEntry[] = [
     method: 'public record',
     verdict: 'plausible',
     reason:
-      'Dynamo (2007) and Cassandra (2008) brought gossip to a wide audience. Research systems such as Bimodal Multicast (1999) and SWIM (2002) are earlier, which the notes do not deny.',
+      'Dynamo (2007) and Cassandra (2008) brought gossip to a wide audience. Research systems such as Bimodal Multicast (1999) and SWIM (2002) are earlier, which the document does not deny.',
     provenance: 'memory',
   },
   {
@@ -86,7 +86,7 @@ export const theoryClaims: readonly LedgerEntry[] = [
     method: 'simulation',
     verdict: 'right',
     reason:
-      'The notes describe nodes that stop after some time (line 93), and for those the equations predict the share that stays uninformed. Variants that stop after redundant contacts need a different equation, and reach more nodes.',
+      'The document describes nodes that stop after some time (line 93), and for those the equations predict the share that stays uninformed. Variants that stop after redundant contacts need a different equation, and reach more nodes.',
     provenance: 'formula',
     experiment: 'demers-rumor-tables',
     run: stoppingRateRun,
@@ -151,7 +151,7 @@ export const theoryClaims: readonly LedgerEntry[] = [
     method: 'formula',
     verdict: 'right',
     reason:
-      'The pseudocode at line 109 spells it out: a node picks any neighbor. The notes also name the messages wasted on informed nodes.',
+      'The pseudocode at line 109 spells it out: a node picks any neighbor. The document also names the messages wasted on informed nodes.',
     provenance: 'formula',
     sources: [DEMERS],
   },
@@ -194,7 +194,7 @@ export const theoryClaims: readonly LedgerEntry[] = [
     method: 'formula',
     verdict: 'plausible',
     reason:
-      'That is true of the notes’ model, which has one update that all nodes expect. If nodes cannot know that an update exists, all of them must keep polling.',
+      'That is true of the document’s model, which has one update that all nodes expect. If nodes cannot know that an update exists, all of them must keep polling.',
     provenance: 'formula',
     sources: [DEMERS],
   },
@@ -243,7 +243,7 @@ export const theoryClaims: readonly LedgerEntry[] = [
     method: 'simulation',
     verdict: 'plausible',
     reason:
-      'The notes do not say whose bandwidth B is. The bound holds if all nodes share B, or if one node sends everything. If each node has its own B and forwards blocks, the time barely depends on n.',
+      'The document does not say whose bandwidth B is. The bound holds if all nodes share B, or if one node sends everything. If each node has its own B and forwards blocks, the time barely depends on n.',
     provenance: 'formula',
     experiment: 'large-messages',
     run: largeMessageRun,
@@ -270,12 +270,12 @@ export const theoryClaims: readonly LedgerEntry[] = [
   },
   {
     ...at('A1', 2124),
-    statement: 'The notes contain 5,247 words.',
+    statement: 'The document contains 5,247 words.',
     method: 'formula',
     verdict: 'dubious',
     reason:
-      'The notes do not say what they count, and neither obvious count matches: they have 7,994 words with their code samples, and 3,893 without.',
+      'The document does not say what it counts, and neither obvious count matches: it has 7,994 words with its code samples, and 3,893 without.',
     provenance: 'source',
-    sources: ['The notes, counted with wc -w'],
+    sources: ['The document, counted with wc -w'],
   },
 ]

@@ -5,7 +5,7 @@ import { INDUSTRY } from './industry.ts'
 import { PRODUCTION } from './production.ts'
 import type { Stop } from './stop.ts'
 
-/** The five parts of the tour. They match the parts of the research notes. */
+/** The five parts of the tour. */
 export const PARTS: readonly { readonly title: string; readonly stops: readonly Stop[] }[] = [
   { title: 'Foundations', stops: FOUNDATIONS },
   { title: 'Industry case studies', stops: INDUSTRY },

@@ -8,16 +8,15 @@ import { log2, measureRounds, pullLaw, pushLaw, pushPullLaw, type Rounds } from 
 
 const N = 1000
 
-/** Simulates pull gossip, and compares the share of uninformed nodes with the formula in the research notes. */
+/** Simulates pull gossip, and compares the share of uninformed nodes with the formula in the source document. */
 export const pullFormulaRun: LedgerCheck = {
-  description:
-    'pull among 1000 nodes: the uninformed share after 20 rounds, simulated and from the formula in the notes',
+  description: 'pull among 1000 nodes: the uninformed share after 20 rounds, simulated and from the claimed formula',
   run: (seed) => {
     const rounds = 20
     const left = meanOf(Array.from({ length: 300 }, (_, run) => shareLeft(deriveSeed(seed, run), rounds)))
     let formula = 1
     for (let k = 0; k < rounds; k++) formula *= 1 - 1 / N
-    const figures = { 'share left, measured': left, 'share left, per the notes': exactly(formula) }
+    const figures = { 'share left, measured': left, 'share left, claimed': exactly(formula) }
     return { figures, verdict: Math.abs(formula - left.value) < 0.02 ? 'right' : 'wrong' }
   },
 }

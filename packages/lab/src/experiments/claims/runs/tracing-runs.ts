@@ -9,12 +9,11 @@ const RURAL = 897
 const USERS = 230
 
 /**
- * Checks whether the number of users in the research notes is enough to cover the share of the population that the
- * notes claim.
+ * Checks whether the number of users in the source document is enough to cover the share of the population that the
+ * document claims.
  */
 export const coverageRun: LedgerCheck = {
-  description:
-    '85% of the urban and 60% of the rural population of India, compared with the users that the notes state',
+  description: '85% of the urban and 60% of the rural population of India, compared with the claimed number of users',
   run: () => {
     const needed = 0.85 * URBAN + 0.6 * RURAL
     const figures = { 'needed, millions': exactly(needed), 'stated, millions': exactly(USERS) }
