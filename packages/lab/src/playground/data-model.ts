@@ -11,6 +11,7 @@ import type { Spread } from './spread.ts'
 
 type Settings = {
   readonly handlerMs: number
+  readonly userEvents: boolean
   readonly push: boolean
   readonly periodMs: number
   readonly partitionGuard: boolean
@@ -36,6 +37,10 @@ export class DataModel extends NodeModel {
     const { scene } = this
     if (scene.spread?.id === idOf(payload)) this.#carriers.clear()
     if (verdictOn(payload) === 'accept') this.#sent.add(idOf(payload))
+    if ((scene.run.settings as Settings).userEvents) {
+      const sendEvent = async (): Promise<unknown> => this.nodes[node]?.sendEvent(nodeName(node), payload)
+      return this.background(node, sendEvent())
+    }
     const write = async (): Promise<unknown> => (await this.#stores[node])?.set(`key-${idOf(payload)}`, payload)
     const sent = (this.#topics[node]?.publish(payload) ?? write()).catch((error: unknown) => {
       if (scene.spread?.id === idOf(payload)) scene.spread = undefined
@@ -74,7 +79,7 @@ export class DataModel extends NodeModel {
 
   protected override attach(node: PlaygroundNode, index: number): void {
     const { protocol, settings } = this.scene.run
-    const { handlerMs, push, periodMs, partitionGuard } = settings as Settings
+    const { handlerMs, userEvents, push, periodMs, partitionGuard } = settings as Settings
     this.#received[index] = 0
     if (protocol === 'store') {
       this.#stores[index] = node.store(NAME, {
@@ -83,6 +88,14 @@ export class DataModel extends NodeModel {
         ...(!push && { fanout: 0 }),
       })
       return this.background(index, this.#watch(this.#stores[index], index))
+    }
+    if (userEvents) {
+      // Each event is named after its sender, which spends no time on its own events.
+      node.on('event', ({ name, payload }) => {
+        if (handlerMs > 0 && name !== nodeName(index)) this.net.block(node, handlerMs)
+        this.#deliver(index, payload)
+      })
+      return
     }
     const validate = ({ payload }: { readonly payload: Uint8Array }): 'accept' | 'reject' => {
       const verdict = verdictOn(payload)

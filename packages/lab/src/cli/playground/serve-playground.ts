@@ -6,14 +6,16 @@ import { dirname, join } from 'node:path'
 import { CliError, EXIT, type Page, sendPageFile, untilInterrupted } from 'hearsay-agent/internal'
 import { errorMessage } from 'hearsay-common'
 import { readChecked } from '../../experiments/scenario/read-scenario.ts'
-import { checkRun, runFragment } from '../../playground/index.ts'
+import { runFragment } from '../../playground/index.ts'
 import { asUsageError, readInput } from '../sim/files.ts'
+import { checkPlaygroundFile } from '../sim/playground-file.ts'
 
 const HOST = '127.0.0.1'
 
 /** Serves the playground and prints its URL. Runs until the process receives a signal. @throws CliError */
 export async function servePlayground(port: number, file: string | undefined): Promise<void> {
-  const run = file === undefined ? undefined : asUsageError(() => readChecked(readInput(file), file, checkRun))
+  const run =
+    file === undefined ? undefined : asUsageError(() => readChecked(readInput(file), file, checkPlaygroundFile).run)
   const folder = join(dirname(createRequire(import.meta.url).resolve('hearsay-lab/package.json')), 'dist', 'playground')
   await untilInterrupted(async (signal) => {
     const server = await listen(folder, port)

@@ -6,12 +6,15 @@ import { createScenarioReplay, type ScenarioEnd } from '../../experiments/scenar
 import type { ScenarioOutcome } from '../../experiments/scenario/scenario-run.ts'
 import type { Scenario } from '../../experiments/scenario/scenario.ts'
 import { shrinkScenario } from '../../experiments/scenario/shrink-scenario.ts'
-import { checkRun, Playground, type Run } from '../../playground/index.ts'
+import type { Frame } from '../../playground/frame.ts'
+import { Playground, type Run } from '../../playground/index.ts'
+import type { Setting } from '../../playground/protocols.ts'
 import { stringifyReplayFile } from '../../sim/replay-file.ts'
 import { checkDeterminism } from './check-determinism.ts'
 import { codeVersion } from './code-version.ts'
 import { readInput, asUsageError, writeOutput } from './files.ts'
 import { assertFits } from './memory.ts'
+import { checkPlaygroundFile, type PlaygroundFile } from './playground-file.ts'
 import { printRun } from './run-report.ts'
 import { printTimeline, tooLate } from './timeline.ts'
 import { writeTrace } from './trace-file.ts'
@@ -20,7 +23,11 @@ import { withProgress } from './with-progress.ts'
 const SUPPORTED = ['seed', 'json']
 
 /** Runs a file exported from the playground, and prints the playground's final results. @throws CliError */
-async function runPlaygroundFile(output: Output, run: Run, options: { readonly seed?: number }): Promise<void> {
+async function runPlaygroundFile(
+  output: Output,
+  { run, compare }: PlaygroundFile,
+  options: { readonly seed?: number },
+): Promise<void> {
   const flag = Object.keys(options).find((key) => !SUPPORTED.includes(key))
   if (flag !== undefined) {
     const name = flag.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)
@@ -29,24 +36,51 @@ async function runPlaygroundFile(output: Output, run: Run, options: { readonly s
       `--${name} needs a scenario without "protocol"; a playground run takes only --seed and --json`,
     )
   }
-  const playground = await Playground.start({ ...run, seed: options.seed ?? run.seed })
+  const seeded = { ...run, seed: options.seed ?? run.seed }
+  if (compare !== undefined) return compareSetting(output, seeded, compare)
+  const result = await play(seeded)
+  if (output.mode === 'json') return output.json({ schema: 1, ...result })
+  printTimeline(output, [...result.log, ...tooLate(run.actions, run.durationMs)])
+  output.rows(['AT THE END', 'VALUE'], resultRows(result))
+}
+
+/** Runs a scenario without and with a boolean setting. Prints both timelines, and the results side by side. */
+async function compareSetting(output: Output, run: Run, { key, label }: Setting): Promise<void> {
+  const off = await play({ ...run, settings: { ...run.settings, [key]: false } })
+  const on = await play({ ...run, settings: { ...run.settings, [key]: true } })
+  if (output.mode === 'json') return output.json({ schema: 1, compare: key, off, on })
+  const late = tooLate(run.actions, run.durationMs)
+  printTimeline(output, [...off.log, ...late], `${label} off:`)
+  printTimeline(output, [...on.log, ...late], `${label} on:`)
+  const offRows = new Map(resultRows(off))
+  const onRows = new Map(resultRows(on))
+  const names = [...new Set([...onRows.keys(), ...offRows.keys()])]
+  output.rows(
+    ['AT THE END', `${label.toUpperCase()} OFF`, `${label.toUpperCase()} ON`],
+    names.map((name) => [name, offRows.get(name) ?? '-', onRows.get(name) ?? '-']),
+  )
+}
+
+interface PlaygroundResult extends Pick<Frame, 'traceHash' | 'counters' | 'curves'>, Pick<Playground, 'run' | 'log'> {
+  readonly atMs: number
+}
+
+async function play(run: Run): Promise<PlaygroundResult> {
+  const playground = await Playground.start(run)
   await withProgress(({ signal, progress }) => playground.seek(run.durationMs, { signal, onProgress: progress }))
   const { nowMs, traceHash, counters, curves } = playground.frame()
-  const { log } = playground
-  if (output.mode === 'json')
-    return output.json({ schema: 1, run: playground.run, traceHash, atMs: nowMs, counters, log, curves })
-  printTimeline(output, [...log, ...tooLate(run.actions, run.durationMs)])
-  output.rows(
-    ['AT THE END', 'VALUE'],
-    [
-      ['virtual time', `${nowMs / 1000} s`],
-      ...counters.map(({ label, value, unit }) => [
-        label.toLowerCase(),
-        `${Number(value.toFixed(2))} ${value === 1 ? singular(unit) : unit}`,
-      ]),
-      ['trace hash', traceHash],
-    ],
-  )
+  return { run: playground.run, traceHash, atMs: nowMs, counters, log: playground.log, curves }
+}
+
+function resultRows({ atMs, counters, traceHash }: PlaygroundResult): [string, string][] {
+  return [
+    ['virtual time', `${atMs / 1000} s`],
+    ...counters.map(({ label, value, unit }): [string, string] => [
+      label.toLowerCase(),
+      `${Number(value.toFixed(2))} ${value === 1 ? singular(unit) : unit}`,
+    ]),
+    ['trace hash', traceHash],
+  ]
 }
 
 function singular(unit: string): string {
@@ -68,7 +102,9 @@ export interface SimRunOptions {
 export async function runSim(file: string, options: SimRunOptions): Promise<void> {
   const text = readInput(file)
   const output = new Output(outputMode(options.json ?? false))
-  const run = asUsageError(() => readChecked(text, file, (value) => (hasProtocol(value) ? checkRun(value) : undefined)))
+  const run = asUsageError(() =>
+    readChecked(text, file, (value) => (hasProtocol(value) ? checkPlaygroundFile(value) : undefined)),
+  )
   if (run !== undefined) return runPlaygroundFile(output, run, options)
   const scenario = readScenarioFile(file, options.seed, text)
   if (options.checkDeterminism === true) return checkDeterminism(output, scenario)

@@ -32,7 +32,7 @@ const NEWS: Readonly<Record<Report['type'], readonly [Moment['tone'], string]>> 
 }
 
 /** Prints what happened, in order. A pipe gets only the rows of the result, so the timeline goes to standard error. */
-export function printTimeline(output: Output, moments: readonly Moment[]): void {
+export function printTimeline(output: Output, moments: readonly Moment[], heading?: string): void {
   if (moments.length === 0) return
   const width = Math.min(100, terminalSize(process.stdout).columns) - 12
   const lines = abridge(moments).map(({ atMs, tone, text }) => {
@@ -40,6 +40,7 @@ export function printTimeline(output: Output, moments: readonly Moment[]): void 
     const body = wrapText(text, width).join(`\n${' '.repeat(12)}`)
     return `${pc.dim(time)}  ${COLORS[tone](body)}\n`
   })
+  if (heading !== undefined) lines.unshift(`${pc.bold(heading)}\n`)
   if (output.mode === 'human') output.line(lines.join(''))
   else process.stderr.write(`${stripVTControlCharacters(lines.join(''))}\n`)
 }
