@@ -82,7 +82,7 @@ export interface ClosableStorage extends RecordStorage {
 export interface NodeHost extends Host {
   readonly network: Network
   /**
-   * Whether no running cluster can have this node's address as a seed, as with a port that the system has chosen.
+   * True if no running cluster can have this node's address as a seed, for example because the system chose the port.
    */
   readonly isAddressNew: boolean
   /** Starts delivering protocol timers. */

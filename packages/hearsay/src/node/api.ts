@@ -174,8 +174,8 @@ export interface BaseNodeOptions {
    * The directory in which sharded maps are stored. The processes that share a data directory form one cluster, without
    * `join`. A process that cannot join the others is not ready.
    *
-   * The directory is created if it is missing, but its parent must exist. It must be on a local disk, belong to this user,
-   * and not be writable by other users. Requires the `lmdb` package. Default: none.
+   * The directory is created if it is missing, but its parent must exist. It must be on a local disk, belong to this
+   * user, and not be writable by other users. Requires the `lmdb` package. Default: none.
    */
   readonly dataDir?: string | undefined
   /** The timing preset for the failure detector and gossip. Default: `'lan'`. */

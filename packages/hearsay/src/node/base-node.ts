@@ -14,13 +14,15 @@ export interface BaseNode extends EventEmitter<BaseNodeEvents>, AsyncDisposable 
    * A node becomes ready when it joins a member that is already ready, or when such a member joins it. It is not ready
    * while another live member has its name.
    *
-   * A node that has no seeds, or lists itself as a seed, waits 5 seconds for a running cluster to find it, and then starts a
-   * new one. Without seeds and with port 0, it does not wait. If another seed is silent, it waits about 30 seconds. Other nodes,
-   * and those whose key a seed refuses, keep waiting and report `ERR_NO_SEED`. See {@link bootstrap}.
+   * A node that has no seeds, or lists itself as a seed, waits 5 seconds for a running cluster to find it, and then
+   * starts a new one. Without seeds and with port 0, it does not wait. If another seed is silent, it waits about 30
+   * seconds. Other nodes, and those whose key a seed refuses, keep waiting and report `ERR_NO_SEED`. See
+   * {@link bootstrap}.
    *
    * Being ready does not imply a quorum; see the `partition` option.
    *
-   * @param options - `timeoutMs` defaults to 60,000, and may be `Infinity`. After a timeout, the node keeps trying to join.
+   * @param options - `timeoutMs` defaults to 60,000, and may be `Infinity`. After a timeout, the node keeps trying to
+   *   join.
    * @throws {HearsayError} `ERR_TIMEOUT`, with the reason for each seed; `ERR_ABORTED`; `ERR_CLOSED`; `ERR_BAD_OPTION`.
    * @example
    * const node = await createNode({ bind: '127.0.0.1:0', join: '127.0.0.1:7946' })

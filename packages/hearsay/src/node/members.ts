@@ -166,7 +166,10 @@ export class Members {
     this.#events.warn({ code, message: `${message}: ${advice}`, peer: claimant })
   }
 
-  /** A crash loop looks like many faults of the network, and a cluster on loopback has no network. */
+  /**
+   * Returns advice for an unstable cluster. It always mentions a crash loop, which looks like a network fault. It
+   * mentions the network only if some member is not on loopback.
+   */
   #advise(networkFaults: string): string {
     const isLocal = this.all().every(({ address }) => /^(127\.|\[::1\])/.test(address))
     return `look for a process that keeps crashing${isLocal ? ' or is overloaded' : `, ${networkFaults}`}`

@@ -319,9 +319,14 @@ export interface PluginMembership {
   setFormerMembers(members: ReadonlyMap<string, string>): void
   /** @internal Keeps the smaller side of a partition from starting a cluster. Call it during `setup`. */
   requireQuorum(): void
-  /** @internal Adds a source of addresses. It makes this node a seed only if it has no others. Call it during `setup`. */
+  /**
+   * @internal Adds a source of addresses. It makes this node a seed only if it has no others. Call it during `setup`.
+   */
   addSeeds(source: SeedSource): void
-  /** @internal Delays the node's start-up. Call it during `setup`. The gate may call {@link addSeeds} until it is passed. */
+  /**
+   * @internal Delays the node's start-up. Call it during `setup`. The gate may call {@link addSeeds} until it is
+   *   passed.
+   */
   setStartGate(gate: StartGate): void
   /**
    * Hides a member from this node's protocols, or makes it visible again. Protocols that set `bypassesQuarantine` still

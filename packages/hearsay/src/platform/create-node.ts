@@ -37,8 +37,9 @@ const CODES = [
 ]
 
 /**
- * Returns a plugin that passes warnings to `process.emitWarning()`. It reports only the codes in `CODES`, and each code
- * only once, apart from every loss of keys. The plugin stays silent if the application has a logger or a `warning` listener.
+ * Returns a plugin that passes warnings to `process.emitWarning()`. It reports only the codes in `CODES`. Each code is
+ * reported once, but a loss of keys is reported every time. The plugin stays silent if the application has a logger or
+ * a `warning` listener.
  */
 function processWarnings(): Plugin {
   return {
@@ -69,13 +70,13 @@ function processWarnings(): Plugin {
  * background; `await node.ready()` waits until the node is in a cluster. If the node cannot join, and has neither a
  * `logger` nor a `warning` listener, it prints the reason with `process.emitWarning()`.
  *
- * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_BAD_ADDRESS`, `ERR_BAD_KEY`, `ERR_BAD_CERTIFICATE` or
- *   `ERR_TOO_LARGE` for an invalid option; `ERR_INSECURE_BIND` for a non-loopback address without a key;
- *   `ERR_NO_ADVERTISE` if it is unclear which address to advertise; `ERR_PORT_IN_USE`;
- *   `ERR_MISSING_DEPENDENCY` for an `mdns:` seed without the `multicast-dns` package; `ERR_ABORTED`; `ERR_NO_SUCH_FILE`,
- *   `ERR_DISK_FULL` or `ERR_FILE` if the `keyring` file is not accessible. For `dataDir`: `ERR_FILE` if another user
- *   could write to it, `ERR_FOREIGN_CLUSTER` if it was written with another label or key, `ERR_UNSUPPORTED` if a newer
- *   version has written it, and `ERR_MISSING_DEPENDENCY` without the `lmdb` package.
+ * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_BAD_ADDRESS`, `ERR_BAD_KEY`, `ERR_BAD_CERTIFICATE` or `ERR_TOO_LARGE`
+ *   for an invalid option; `ERR_INSECURE_BIND` for a non-loopback address without a key; `ERR_NO_ADVERTISE` if it is
+ *   unclear which address to advertise; `ERR_PORT_IN_USE`; `ERR_MISSING_DEPENDENCY` for an `mdns:` seed without the
+ *   `multicast-dns` package; `ERR_ABORTED`; `ERR_NO_SUCH_FILE`, `ERR_DISK_FULL` or `ERR_FILE` if the `keyring` file is
+ *   not accessible. For `dataDir`: `ERR_FILE` if another user could write to it, `ERR_FOREIGN_CLUSTER` if it was
+ *   written with another label or key, `ERR_UNSUPPORTED` if a newer version has written it, and
+ *   `ERR_MISSING_DEPENDENCY` without the `lmdb` package.
  * @example
  * const a = await createNode({ name: 'a', bind: '127.0.0.1:7946' })
  * const b = await createNode({ name: 'b', bind: '127.0.0.1:7947', join: a.address })
@@ -102,7 +103,7 @@ export async function openNode<const P extends readonly AnyPlugin[] = []>(
   const { bind, portCount } = checked
   const application = portCount > 1 || (bind.port === 0 && options.bind === undefined) ? applicationId() : undefined
   const secret = isKeyPrivate ? await privateKey(dataDir, application !== undefined) : undefined
-  // Only this machine can have such a node as a seed.
+  // A node on a loopback address can be the seed only of processes on this machine.
   const isLocalSeed = plan.settings.join.length === 0 && bind.port > 0 && isLoopbackHost(advertise.host)
   const isMarked = isLocalSeed && portCount === 1
   const isAddressNew = bind.port === 0 || (isMarked ? !mayHaveMembers(bind) : isLocalSeed && application !== undefined)
@@ -116,7 +117,8 @@ export async function openNode<const P extends readonly AnyPlugin[] = []>(
     application === undefined || dataDir !== undefined ? undefined : new WorkerSeedSource(application, group)
   const isShared = portCount > 1 || workers !== undefined
   const own = isShared ? replicaOptions(options, advertise.port || bind.port, address, seeds, workers) : options
-  // The ports of two applications can alternate, and their members must not take each other for their own.
+  // The name includes the application's id, because two applications can use the same port at different times. Their
+  // workers must not be mistaken for each other.
   const name = defaultName(address, plan.settings.join.length === 0 ? application : undefined, dataDir !== undefined)
   const { settings, plugins } = planSocketNode({ ...own, dataDir, key: secret?.key ?? own.key }, name)
   return (await startNode(host, {
@@ -156,9 +158,9 @@ function loopbackWarning(): Plugin {
 }
 
 /**
- * Returns a plugin that stops the node if its machine has traded the advertised address for another. The node's own connections
- * would otherwise keep it a member, although nothing answers at that address. A restart picks the new one. The same goes for a
- * node that has started before its machine had the address that `seeds` lists.
+ * Returns a plugin that stops the node if its machine's IP address changes, so that a restart picks up the new address.
+ * Otherwise the node's outgoing connections would keep it a member, although no peer can reach its advertised address.
+ * The plugin also stops a node that started before its machine had the address that `seeds` lists.
  */
 function addressGuard(advertised: string, seeds: readonly string[]): Plugin {
   const before = localHosts()

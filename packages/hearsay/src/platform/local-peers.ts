@@ -17,9 +17,11 @@ export const CHECK_MS = 1000
 const FOREIGN_CODES = ['ERR_FOREIGN_LABEL', 'ERR_WRONG_KEY', 'ERR_ENCRYPTED', 'ERR_NOT_ENCRYPTED']
 
 /**
- * Returns an id of the application of which this process is a worker, or undefined if it is none. The id survives a reload,
- * also from another folder. All applications under PM2 have one parent, and may have one name. PM2 keeps the path with which
- * an application was started until it is deleted.
+ * Returns an id for the application that this worker belongs to, or undefined if the process is not a worker.
+ *
+ * Under PM2, all applications have the same parent process and may have the same name, so the id includes the script's
+ * path. PM2 keeps the original path until the application is deleted. The id therefore survives a reload, even from
+ * another folder.
  */
 export function applicationId(): string | undefined {
   const { pm_id: pm2, PM2_HOME: home, namespace, name, pm_exec_path: script, pm_cwd: folder } = process.env
@@ -28,8 +30,8 @@ export function applicationId(): string | undefined {
 }
 
 /**
- * Finds the other workers of an application on this machine. Each writes its file before it reads the others', so of two
- * that start together, at least one finds the other.
+ * Finds the other workers of an application on this machine. Each worker writes its own file before it reads the other
+ * files. If two workers start together, at least one therefore finds the other.
  */
 export class WorkerSeedSource implements SeedSource {
   readonly text = 'the other workers'
@@ -79,8 +81,8 @@ export class WorkerSeedSource implements SeedSource {
 }
 
 /**
- * Returns whether a node without seeds that was on a loopback address has left other members behind. They may have it as
- * their seed, so its successor must wait for them.
+ * Returns whether the previous node at a loopback address may have left other members running. Those members may have
+ * the address as their seed, so a new node there must wait for them before it starts a cluster.
  */
 export function mayHaveMembers(address: HostPort): boolean {
   try {
@@ -125,7 +127,11 @@ function membersFile({ host, port }: HostPort): string {
   return join(privateFolder(), `members-${digestOf(formatHostPort(host, port))}`)
 }
 
-/** A container with a read-only file system still has `/dev/shm`. @throws If there is no folder that only this user can change. */
+/**
+ * Returns a private temporary folder. It falls back to `/dev/shm`, which is writable even in a read-only container.
+ *
+ * @throws If there is no folder that only this user can change.
+ */
 export function privateFolder(): string {
   const user = process.getuid?.()
   let failure: unknown

@@ -27,11 +27,12 @@ export const TRANSPORTS: readonly Transport[] = ['udp+tcp', 'tcp', 'alertmanager
 /** The options of `createNode()` that configure its sockets. */
 export interface SocketOptions {
   /**
-   * The address to listen on, as `host:port` with a numeric host. Port 0 picks a free port. Default:
-   * `'127.0.0.1:7946'` with `join`, `advertise`, `portCount` or `snapshot`, and otherwise a free port on loopback.
+   * The address to listen on, as `host:port` with a numeric host. Port 0 picks a free port. Default: `'127.0.0.1:7946'`
+   * with `join`, `advertise`, `portCount` or `snapshot`, and otherwise a free port on loopback.
    *
-   * A node with none of these options is private, unless it has `key`, `keyring`, `tls` or `insecure`: it makes its own
-   * key, so other nodes cannot join it by its address. So is a node with `dataDir`, a non-loopback `bind` and no `join`.
+   * A node with none of these options is private: it generates its own key, so other nodes cannot join it by its
+   * address. A node with `dataDir`, a non-loopback `bind` and no `join` is private too. A node with `key`, `keyring`,
+   * `tls` or `insecure` is never private.
    */
   readonly bind?: string | undefined
   /**
@@ -39,8 +40,8 @@ export interface SocketOptions {
    * one configuration. Each node binds the first free port, and then joins the others. If
    * the bound port is N above the starting port, N is also added to the advertised port.
    *
-   * Default: 64 with `dataDir`, in a `node:cluster` worker or under pm2. Also 64 if the node has no `name` and one of its
-   * seeds has the same port as `bind`. Otherwise 1.
+   * Default: 64 with `dataDir`, in a `node:cluster` worker or under pm2. Also 64 if the node has no `name` and one of
+   * its seeds has the same port as `bind`. Otherwise 1.
    */
   readonly portCount?: number | undefined
   /**
@@ -91,7 +92,7 @@ export interface SocketSettings {
 /** Validated {@link NodeOptions}. */
 export interface CheckedOptions extends Omit<SocketSettings, 'advertise'> {
   readonly plan: NodePlan
-  /** Whether no setting lets other nodes in, so that the node makes its own key. */
+  /** Whether the node generates its own key, because none of its settings is meant to let other nodes join. */
   readonly isKeyPrivate: boolean
   /** The address to advertise. Undefined if the node must detect its address. */
   readonly advertise: HostPort | undefined

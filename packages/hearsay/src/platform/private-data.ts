@@ -21,7 +21,7 @@ export async function prepareDataDir(path: string): Promise<string> {
   try {
     await createFolder(path)
     const folder = realpathSync(path)
-    // An entry may have been planted before the directory's mode was corrected.
+    // Check the entries too. Another user may have created one before the directory's permissions were corrected.
     for (const name of ['', 'key', 'maps', 'processes']) assertPrivate(join(folder, name))
     // A recursive chmod, as in some deploy scripts, must not publish the key or the sessions.
     for (const [name, mode] of Object.entries({ key: PRIVATE_FILE_MODE, maps: 0o700 })) {
@@ -81,7 +81,10 @@ async function shareKey(folder: string, key: string): Promise<string> {
   throw new HearsayError('ERR_BAD_KEY', `${path} is damaged: stop all processes that use it, and run "rm ${path}"`)
 }
 
-/** Without a private folder, the workers cannot find each other either, and `WorkerSeedSource` reports that. */
+/**
+ * Returns the key that the workers share, or `key` if sharing fails. `WorkerSeedSource` needs the same folder, and
+ * reports the failure.
+ */
 async function shareWithWorkers(key: string): Promise<string> {
   try {
     return await shareKey(privateFolder(), key)
@@ -90,7 +93,9 @@ async function shareWithWorkers(key: string): Promise<string> {
   }
 }
 
-/** Restores the workers' key after a cleanup of temporary files, or adopts the key of a worker that has started since. */
+/**
+ * Restores the workers' key after a cleanup of temporary files, or adopts the key of a worker that has started since.
+ */
 function workerKey(initial: string): Plugin {
   return {
     name: 'worker-key',

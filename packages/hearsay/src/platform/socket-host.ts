@@ -161,8 +161,9 @@ export class SocketHost implements NodeHost {
 }
 
 /**
- * V8 reports one limit for old and young objects. By default, the young ones get at most a tenth of it. They keep their size
- * if a flag sets that of the old ones, and can then have most of the limit.
+ * Estimates the limit of V8's old generation, in bytes. V8 reports only one limit for both generations. By default, the
+ * young generation gets at most a tenth of it. With a small `--max-old-space-size`, the young generation keeps its
+ * size, and can make up most of the limit.
  */
 function oldSpaceBytes(): number {
   const flags = `${process.env['NODE_OPTIONS'] ?? ''} ${process.execArgv.join(' ')}`.replaceAll('_', '-')

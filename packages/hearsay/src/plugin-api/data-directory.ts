@@ -11,7 +11,7 @@ import { fileWriter, readJson, writeSecretJson } from './json-file.ts'
 
 /** The version of the directory's layout. */
 const VERSION = 1
-/** The file that names the cluster. No file ends in `.json`, because nodemon would restart the process when that changes. */
+/** The file that names the cluster. It has no `.json` extension, because nodemon restarts when a JSON file changes. */
 const STAMP = 'cluster'
 /**
  * The delay between two attempts to register doubles up to `maxMs`. A problem causes a warning only after `warnAfter`
@@ -22,8 +22,8 @@ const JOIN_ADVICE =
   'give all processes the same key and label, and different names; in containers, set bind to 0.0.0.0 (HEARSAY_BIND=0.0.0.0), and connect them to one network'
 
 /**
- * Ties the option `dataDir` to one cluster. `open()` resolves when the node has joined its cluster, and may use the data.
- * It rejects with `ERR_FOREIGN_CLUSTER` or `ERR_CLOSED`. Without a data directory, it resolves at once.
+ * Ties the option `dataDir` to one cluster. `open()` resolves when the node has joined its cluster, and may use the
+ * data. It rejects with `ERR_FOREIGN_CLUSTER` or `ERR_CLOSED`. Without a data directory, it resolves at once.
  */
 export const dataDirectory: Plugin<{ open(): Promise<void> }> = {
   name: 'data-directory',
@@ -48,7 +48,7 @@ export const dataDirectory: Plugin<{ open(): Promise<void> }> = {
       check() // another process may have claimed the directory while this one was waiting
       await admitFolder(context, folder, STAMP)
       context.assertOpen()
-      // Two containers can have the same port, but not the same slot.
+      // The registry slot identifies this writer in place of its port, because two containers can have the same port.
       await (stamping = stampFolder(context, folder, STAMP, { ...fileWriter(context), port: registry.slot }))
     }
     const admitted = context.joined.then(admit)
@@ -70,9 +70,11 @@ interface Registration {
 }
 
 /**
- * Makes the processes of a data directory one cluster. A registered process holds the lock `processes/N` until it ends, and
- * has its address in `processes/N.address`. One process registers at a time, and only if it is alone or has joined a registered
- * process. A process that cannot join therefore delays no other.
+ * Ensures that the processes that share a data directory form one cluster.
+ *
+ * A registered process holds the lock `processes/N` until it exits, and has its address in `processes/N.address`.
+ * Processes register one at a time. A process may register only if it is alone, or has already joined a registered
+ * process. A process that cannot join therefore does not delay the others.
  */
 class ProcessRegistry implements StartGate {
   finding: Finding | undefined
@@ -94,7 +96,8 @@ class ProcessRegistry implements StartGate {
     // With a private key, only the processes of this directory can be looking for this node.
     const isAddressNew = settings.isKeyPrivate === true || !readStamp(this.#context, this.#dataDir, STAMP)?.hasMembers
     await use(diskMonitor()).attempt('the data directory', this.#folder, () => this.#enter())
-    // A process without seeds must not start a cluster for one that is still waiting for its seeds.
+    // A process without seeds uses the other registered processes as its seeds. Otherwise it would start a cluster
+    // while one of them is still waiting for its own seeds.
     const find = async () => {
       const others = await this.#others()
       return (others.length > 0 ? others : [node]).map(({ address }) => parseAddress(address))
@@ -108,7 +111,7 @@ class ProcessRegistry implements StartGate {
     await this.#lock?.close?.()
   }
 
-  /** Rejects only if the disk is full or failing. */
+  /** Retries until this process is registered, or the node closes. Rejects only if the disk is full or failing. */
   async #enter(): Promise<void> {
     const { host, node, warn } = this.#context
     let failures = 0
@@ -187,7 +190,10 @@ class ProcessRegistry implements StartGate {
     return others
   }
 
-  /** An empty storage serves as a lock, because its lock works between containers and ends with the process. */
+  /**
+   * Takes a lock, or resolves with undefined if it is held. The lock is an empty storage, because a storage's lock
+   * works between containers, and is released when the process exits.
+   */
   #tryLock(name: string | number): Promise<ClosableStorage | undefined> {
     const opening = this.#context.host.openStorage(`${this.#folder}/${name}`, () => {})
     return opening.catch((error: HearsayError) => (error.code === 'ERR_BUSY' ? undefined : Promise.reject(error)))

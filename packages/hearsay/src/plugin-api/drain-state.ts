@@ -51,7 +51,10 @@ export class DrainState {
     return isCutOff ? 'the node left while all other members were failed or unreachable' : undefined
   }
 
-  /** Finds the failed members whose process has ended. No message can reach those, so none is lost by this node's leave. */
+  /**
+   * Finds the failed members whose process has exited. Such a member can never receive a message, so this node's leave
+   * does not cost it any.
+   */
   async checkExits(): Promise<void> {
     const { node, membership, run } = this.#context
     const failed = node.members().filter(({ status }) => status === 'failed')

@@ -7,7 +7,10 @@ import { type FileWriter, fileWriter, readJson, writeSecretJson } from './json-f
 
 /** The file in a durable folder that names its cluster. */
 const CLUSTER_FILE = 'cluster.json'
-/** How long a node that has moved waits to learn whether a folder belongs to its cluster, as `ready()` does. */
+/**
+ * How long a node whose label, keys or seeds were replaced waits to join. Only after joining can it tell whether a
+ * folder belongs to its cluster.
+ */
 const JOIN_TIMEOUT_MS = 60_000
 
 /** Returns whether {@link admitFolder} will wait until the node has joined. */
@@ -48,7 +51,10 @@ export function foreignFolderError(folder: string, owner: string, file: string =
   return new HearsayError('ERR_FOREIGN_CLUSTER', `the folder ${folder} has the data of ${owner}: ${advice}`)
 }
 
-/** Keeps this node's cluster recorded in a folder. Resolves after the first write, with a function that makes the last. */
+/**
+ * Writes the cluster's stamp to a folder, and rewrites it whenever it changes. Resolves after the first write, with a
+ * function that writes the stamp once more and stops the updates.
+ */
 export async function stampFolder(
   context: Context,
   folder: string,
@@ -63,7 +69,8 @@ export async function stampFolder(
     isDue = false
     return context.isHalted() ? undefined : writeSecretJson(writer, path, clusterId.stamp)
   }
-  // A failed write is a finding. The old file stays, which at worst makes the next start wait until the node has joined.
+  // A failed write is a finding. The old file stays, which at worst makes the next start wait until the node has
+  // joined.
   const save = (): Promise<void> => {
     if (!isDue) writing = writing.then(write).catch(() => {})
     isDue = true
@@ -78,7 +85,8 @@ export async function stampFolder(
 }
 
 /**
- * Like `host.openStorage()`, but refuses a folder that another cluster has written, and records this node's cluster in it.
+ * Like `host.openStorage()`, but refuses a folder that another cluster has written, and records this node's cluster in
+ * it.
  * @throws {HearsayError} An error of {@link admitFolder} or of `host.openStorage()`.
  */
 export async function openDurableFolder(
@@ -97,8 +105,8 @@ export async function openDurableFolder(
 }
 
 /**
- * Ties a folder with other files than a storage to its cluster. Call `node.claimFolder()` before using them. Its promise is
- * undefined unless the node must join first, and rejects like `node.store()`.
+ * Ties a folder of ordinary files to its cluster. Call `node.claimFolder()` before using the files. That method returns
+ * a promise if the node must join first, and otherwise undefined. The promise rejects like `node.store()`.
  * @param hasData - Whether the folder has anything that another cluster must not get.
  * @example
  * const plugins = [folderGuard('/var/lib/hearsay', true)]

@@ -330,7 +330,10 @@ export function openedWith<H extends object>(handle: H, options: object): H {
   return handle
 }
 
-/** Returns an open handle to a second caller. @throws {HearsayError} `ERR_BUSY` if it is closing, or an option differs. */
+/**
+ * Returns an open handle to a second caller.
+ * @throws {HearsayError} `ERR_BUSY` if it is closing, or an option differs.
+ */
 export function reuse<H extends Pick<Handle, 'name' | 'isClosed'>>(kind: string, handle: H, options: object): H {
   const first = OPTIONS.get(handle)
   if (first === undefined || handle.isClosed) throw alreadyOpen(kind, handle.name)

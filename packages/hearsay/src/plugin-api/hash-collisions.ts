@@ -1,4 +1,4 @@
-/** Fewer keys are harmless, even if all of them collide. */
+/** Collections with up to this many keys are not checked. They are cheap to build even if all keys collide. */
 const MIN_KEYS = 64
 /** The most comparisons per key, on average. Keys that were not chosen to collide need one. */
 const MAX_COMPARISONS = 32
@@ -6,9 +6,9 @@ const WORD = 0x1_0000_0000
 const bits = new DataView(new ArrayBuffer(8))
 
 /**
- * Returns whether a `Set` or a `Map` of some keys would take quadratic time to build. V8 hashes strings with a secret seed,
- * but numbers without one, and bigints only by their lowest 64 bits, so a peer can put all of them in one bucket (Crosby
- * and Wallach, "Denial of Service via Algorithmic Complexity Attacks", 2003).
+ * Returns whether a `Set` or a `Map` of some keys would take quadratic time to build. V8 hashes strings with a secret
+ * seed, but numbers without one, and bigints only by their lowest 64 bits, so a peer can put all of them in one bucket
+ * (Crosby and Wallach, "Denial of Service via Algorithmic Complexity Attacks", 2003).
  *
  * @param stride - 1 for keys, and 2 for keys that alternate with values.
  */

@@ -10,7 +10,10 @@ const CODE = 'ERR_FOREIGN_CLUSTER'
 /** Matches the queries about name conflicts. A joining node sends these queries before it becomes a member. */
 const NEWCOMER_QUERIES = /^_serf_(conflict|hearsay_seniority)$/
 
-/** Returns whether a peer has refused this node as a member of another cluster. On the wire, a refusal starts with its code. */
+/**
+ * Returns whether a peer has refused this node as a member of another cluster. On the wire, a refusal starts with its
+ * code.
+ */
 export function isForeignRefusal(message: Message): message is Refusal {
   return message.tag === SWIM_TAGS.refusal && (message as Refusal).reason.startsWith(`${CODE}: `)
 }

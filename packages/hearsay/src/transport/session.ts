@@ -24,7 +24,7 @@ export const TICKS_PER_TIMEOUT = 4
 const IDLE_MS = 60_000
 /** A connection counts as quiet after this long without a write. */
 const QUIET_MS = 20
-/** A connection counts as busy for this long after a write. Waiting for the next turn then saves more than it costs. */
+/** A connection counts as busy for this long after a write. A busy connection batches writes until the next turn. */
 const BUSY_MS = 2
 /** How long to hold messages from an unknown or failed sender. The sender may become a live member in that time. */
 const HOLD_MS = 5000

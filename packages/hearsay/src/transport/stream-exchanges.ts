@@ -421,12 +421,15 @@ function responseError(request: Message, response: Message): string | undefined 
   return matches ? undefined : 'the response is not an ack for the ping'
 }
 
-/** Returns whether a response is from another cluster or program. A member of this one may have another key, or reject this node. */
+/**
+ * Returns whether an undecodable response comes from another cluster or program. A wrong key or a rejection does not
+ * show that, because a member of this cluster can cause both.
+ */
 function isForeign({ code }: WireError): boolean {
   return !(code in REFUSALS || code in STRICT_REFUSALS)
 }
 
-/** No message of memberlist starts with a printable character, as those of HTTP, SSH and Redis do. */
+/** Returns whether a response starts with a printable character, as in HTTP, SSH or Redis, but never in memberlist. */
 function isText(firstByte = 0): boolean {
   return firstByte >= 0x20 && firstByte < 0x7f
 }

@@ -7,7 +7,7 @@ export type { LimiterOptions } from '../../features/sharded-map/index.ts'
 /** Holds the longest window of each prefix on a map. The CommonJS and the ESM build share this symbol. */
 const WINDOWS = Symbol.for('hearsay.rateLimitWindows')
 const CONFLICT = 'rate limiters with different windows share their counts: give each limiter its own store and prefix'
-/** The number of stores that have got a promise, and so could not know their map's name. */
+/** Counts the stores that were given a promise of a map, and so cannot be identified by the map's name. */
 let promises = 0
 
 /** A client's requests in its current window. */
@@ -31,7 +31,7 @@ export class RateLimitStore {
   /** Tells express-rate-limit that two stores with different maps or prefixes count separately. */
   readonly prefix: string
   readonly #limiter: Limiter
-  /** The window of each prefix. It is the map's own table once the map is there. */
+  /** The window length of each prefix. Once the map is available, all of its stores share this table. */
   #windows = new Map<string, number>()
 
   /**
@@ -80,7 +80,10 @@ export class RateLimitStore {
     return this.#limiter.resetAll()
   }
 
-  /** Returns false in a conflict. That may only be logged, so the longer window applies, and neither limit weakens. */
+  /**
+   * Records this prefix's window. Returns false if another limiter has set a different one. The longer window then
+   * applies, so that neither limit is weakened if the error is only logged.
+   */
   #setWindow(windowMs: number): boolean {
     const earlierMs = this.#windows.get(this.#limiter.prefix) ?? windowMs
     this.#windows.set(this.#limiter.prefix, Math.max(earlierMs, windowMs))

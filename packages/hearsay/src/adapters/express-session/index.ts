@@ -27,7 +27,9 @@ export interface SessionStoreOptions {
   readonly ttlMs?: number | undefined
   /** Whether a session ends `maxAge` after it was last saved, however often it is used. Default: `false`. */
   readonly disableTouch?: boolean | undefined
-  /** How long an operation may take, in milliseconds. After a crash, a change can wait for 6 seconds. Default: 30,000. */
+  /**
+   * How long an operation may take, in milliseconds. After a crash, a change can wait for 6 seconds. Default: 30,000.
+   */
   readonly timeoutMs?: number | undefined
 }
 
@@ -40,9 +42,9 @@ export type ListedSession = SessionData & { id: string }
 /** The state of a session in the map when it was loaded or saved. */
 interface Stored {
   readonly key: string
-  /** Empty while a save is under way. */
+  /** The session as it is stored in the map. It is empty while a save is in progress. */
   readonly text: string
-  /** The cookie's fields in that text. */
+  /** The cookie's `expires` and `originalMaxAge`, as they appear in `text`. */
   readonly expires: unknown
   readonly maxAge: unknown
   /** The earliest time at which the session ends, on the map's clock, or -Infinity if it may never have been saved. */
@@ -63,22 +65,29 @@ interface AnySession extends Partial<SessionData> {
 }
 
 const DAY_MS = 86_400_000
-/** A session lasts this share longer than it must, and is renewed when half of that is used up. */
+/**
+ * A session's TTL is longer than its lifetime by this fraction, so that most requests need no renewal. The session is
+ * renewed once half of the extra time has passed.
+ */
 const SLACK = 0.01
-/** A renewal that is not needed yet waits this long for others. */
+/** A renewal that is not urgent waits up to this long, so that many renewals are sent together. */
 const BATCH_MS = 1000
-/** Once a key is served again, the renewals that have waited for it arrive within this time. */
+/** The time that delayed renewals need to reach a key's owner, once the key is available again. */
 const RETRY_MS = 1000
 /** A renewal that a full disk has refused is repeated after this time. */
 const DISK_RETRY_MS = 5000
-/** Records that a session's cookie has come back. */
+/** The operation that marks a session as used, once a client has sent its cookie back. */
 const RETURNED = { type: OPERATIONS.renew, condition: CONDITIONS.present, ttlMs: Infinity, argument: 0, isUsed: true }
 /**
- * The key of a session that has ended stays for this long, and only requests that were already running can renew it. So a
- * session that was loaded is saved only if its key exists, however long ago a logout has removed that.
+ * How long the key of an expired session stays in the map, so that a request that was already running can still save
+ * it. The store can therefore refuse to save a loaded session whose key is missing. That keeps a slow request from
+ * undoing a logout.
  */
 const GRACE_MS = 300_000
-/** express-session computes `originalMaxAge` again from two readings of the clock. */
+/**
+ * A change of `originalMaxAge` up to this size is ignored. express-session recomputes the value from two readings of
+ * the clock, so it drifts slightly.
+ */
 const DRIFT_MS = 100
 /** The property in which a session is stored with an id that is too long for a key. */
 const LONG_ID = 'hearsay:id'
@@ -86,9 +95,12 @@ const MAX_COOKIE_IDS = 4096
 const RULES = { ttlMs: numbers(1, MAX_TTL_MS), disableTouch: 'boolean', timeoutMs: STORE_TIMEOUT } as const
 
 /**
- * Keeps sessions in a sharded map, as JSON. A request that only reads its session asks any member that has it, and never
- * waits for the renewal of its TTL. A request that was running during a logout cannot save the session again. A full map evicts
- * the sessions whose cookie has never come back, and then the least recently used. Each method takes a callback, or else returns a promise.
+ * Keeps sessions in a sharded map, as JSON. Each method takes a callback, or else returns a promise.
+ *
+ * A request that only reads its session can get it from any member that has a copy. Such a request never waits for the
+ * renewal of the session's TTL. A request that was running during a logout cannot save the session again.
+ *
+ * A full map first evicts the sessions whose cookie no client has sent back, and then the least recently used ones.
  *
  * @example
  * const { default: session } = await import('express-session')
@@ -101,19 +113,22 @@ export class SessionStore extends Store {
   readonly #ttlMs: number
   readonly #disableTouch: boolean
   readonly #limits: CallOptions
-  /** Any other session of express-session is new. */
+  /** The stored state of each loaded or saved session object. With express-session, an unlisted session is new. */
   readonly #stored = new WeakMap<object, Stored>()
-  /** The ids that express-session has generated for cookies without a session, each with the cookie's id. */
+  /** When a cookie names an unknown session, express-session generates a new id. Maps that id to the cookie's id. */
   readonly #cookieIds = new BoundedMap<string, string>(MAX_COOKIE_IDS)
   /** The ring's clock when express-session created each new session. */
   readonly #createdAt = new WeakMap<object, number>()
   /** The ids that clients have lately sent back, and those that have replaced them in `regenerate()`. */
   readonly #returned = new BoundedMap<string, true>(MAX_COOKIE_IDS)
-  /** When each session will end whose renewal is on its way. */
+  /** For each session with a renewal in flight: the time at which the renewed session will expire. */
   readonly #renewing = new Map<string, number>()
   /** The renewals that wait for the next batch. */
   readonly #batch = new Map<string, Operation>()
-  /** In a request whose session may be on a member that is away: its id. Fastify's logout destroys only a new one. */
+  /**
+   * The session id that the current request could not find, if an unreachable member may have that session. Fastify
+   * gives such a request a new session, and its logout would destroy only the new one.
+   */
   readonly #missed = new AsyncLocalStorage<string>()
   /** How long a session that only the other side of a partition has may still last. */
   #longestTtlMs: number
@@ -129,7 +144,7 @@ export class SessionStore extends Store {
     this.#observeGenerate()
   }
 
-  /** Each public method waits for it first. */
+  /** The open map. Every public method waits for the map before it uses this getter. */
   get #map(): OpenShardedMap<unknown> {
     return this.#source.current as OpenShardedMap<unknown>
   }
@@ -168,8 +183,8 @@ export class SessionStore extends Store {
   }
 
   /**
-   * Saves a session if the stored one has the expected generation. `@fastify/session` 11.2 and later require this method.
-   * Fails with the code `ENOENT` if the session has expired, or has been destroyed or regenerated.
+   * Saves a session if the stored one has the expected generation. `@fastify/session` 11.2 and later require this
+   * method. Fails with the code `ENOENT` if the session has expired, or has been destroyed or regenerated.
    */
   compareAndSet(id: string, generation: string, session: object): Promise<void>
   compareAndSet(id: string, generation: string, session: object, callback?: SessionCallback): void
@@ -189,20 +204,24 @@ export class SessionStore extends Store {
     const missed = this.#missed.getStore()
     this.#cookieIds.delete(id)
     return this.#run(async () => {
-      // A callback can run in another request's context. A client with a session of its own has not missed one.
+      // A callback can run in another request's async context, so `missed` may belong to another client. It is ignored
+      // if the session that is being destroyed exists.
       const isMissed = missed !== undefined && (await this.#load(keyOf(id))) === null
       const ids = [id, cookieId ?? (isMissed ? missed : [])].flat()
       await Promise.all(ids.map((one) => this.#destroy(keyOf(one))))
     }, callback)
   }
 
-  /** Restarts a session's TTL, and shortens it only if the cookie's lifetime is shorter than the one that was loaded. */
+  /**
+   * Restarts a session's TTL, and shortens it only if the cookie's lifetime is shorter than the one that was loaded.
+   */
   override touch(id: string, session: object): Promise<void>
   override touch(id: string, session: object, callback?: SessionCallback): void
   override touch(id: string, session: object, callback?: SessionCallback): Promise<void> | undefined {
     const touch = (): Promise<unknown> | undefined => this.#touch(keyOf(id), session, session)
     const work = this.#source.current === undefined ? this.#source.use(async () => touch()) : touch()
-    // express-session can then send the response in one piece.
+    // If there is nothing to wait for, call back synchronously, so that express-session sends the response in one
+    // piece.
     if (work !== undefined || !callback) return settle(Promise.resolve(work).then(nothing), callback)
     callback(null)
     return undefined
@@ -239,8 +258,11 @@ export class SessionStore extends Store {
   }
 
   /**
-   * A login that streams its response saves its session last. Until then, express-session gives a request with that cookie
-   * a new id, and a logout destroys only that one. It does so in the method `generate`, which it assigns to the store.
+   * Wraps the method `generate`, which express-session assigns to the store, to learn which id each new id replaces.
+   *
+   * A login that streams its response sends the cookie before it saves the session. If a logout arrives in between,
+   * express-session finds no session, generates a new id, and destroys only that id. The store must also destroy the id
+   * in the cookie.
    */
   #observeGenerate(): void {
     let generate: (request: { sessionID?: string; session?: object }) => void
@@ -281,7 +303,8 @@ export class SessionStore extends Store {
     const { expires, originalMaxAge: maxAge } = cookie ?? {}
     const leftMs = entry.ttlMs > GRACE_MS ? entry.ttlMs - GRACE_MS : renewedUntil - now
     if (leftMs <= 0) return !isForClient || (await this.#end(key, entry.version)) ? null : this.#load(key, true)
-    // The holders only tell each other about a read. This write makes the first one last through any fault.
+    // A session's first read protects it from eviction. The holders' notices of a read can be lost, so the first read
+    // is also recorded with a write.
     if (entry.isFirstUse) this.#sendRenewal(key, RETURNED)
     if (key.startsWith(HASHED)) delete session[LONG_ID]
     let cookieExpiry = expiryOf(session)
@@ -303,8 +326,11 @@ export class SessionStore extends Store {
   }
 
   /**
-   * Removes a session that has ended, so that no running request renews it after its client has been shown that. Resolves with
-   * false if it has changed meanwhile. If a holder is slow, a renewal from before the end may still be on its way, and must win.
+   * Removes an expired session, so that a running request cannot renew it after the client has seen it expire. Resolves
+   * with false if the session has changed meanwhile.
+   *
+   * If a holder is slow, a renewal that was sent before the expiry may still be in flight. The removal then waits, so
+   * that the renewal wins.
    */
   async #end(key: string, version: number): Promise<boolean> {
     const unchanged = { condition: version, ttlMs: Infinity }
@@ -322,7 +348,8 @@ export class SessionStore extends Store {
   async #save(id: string, session: AnySession, expected?: string): Promise<void> {
     const key = keyOf(id)
     const missed = this.#missed.getStore()
-    // The response replaces that cookie, as a logout through `regenerate()` does.
+    // The response replaces the cookie of a session that could not be found. That may be a logout through
+    // `regenerate()`, so the old session is destroyed.
     if (missed !== undefined && missed !== id && hasCookieOf(session, missed)) await this.#destroy(keyOf(missed))
     const prefix = expected === undefined ? undefined : `${markOf(id, expected)}{`
     const isEnded = expected !== undefined && (expiryOf(session) ?? Infinity) <= Date.now()
@@ -350,7 +377,8 @@ export class SessionStore extends Store {
     const { expires, originalMaxAge: maxAge } = session.cookie ?? {}
     const saving = { key, text: '', expires: expires?.toJSON?.(), maxAge, endsAt }
     const ttlMs = this.#ttlOf(session, lifeMs)
-    // `genid` may return the id of a destroyed session. But once the client has the new cookie, it can have logged out.
+    // A new session may overwrite a tombstone, because `genid` may return the id of a destroyed session. That is safe
+    // only until the cookie is sent. After that, the tombstone may come from this client's logout.
     const ifNew = 'req' in session && session.req?.res?.headersSent !== true ? 'always' : 'notDestroyed'
     const condition = CONDITIONS[endsAt > -Infinity || isFromCookie(session, id) ? 'present' : ifNew]
     const isUsed = [id, ...cookiesOf(session).map((value) => value.split('.', 1)[0])].some((one) =>
@@ -367,7 +395,10 @@ export class SessionStore extends Store {
     return isSaved
   }
 
-  /** Returns undefined if there is nothing to do. @param loaded - The object that the store has returned for the session. */
+  /**
+   * Returns undefined if there is nothing to do.
+   * @param loaded - The object that the store has returned for the session.
+   */
   #touch(key: string, session: AnySession, loaded: object): Promise<unknown> | undefined {
     const lifeMs = this.#lifetimeOf(session)
     if (lifeMs < 1) return this.#destroy(key)
@@ -382,8 +413,8 @@ export class SessionStore extends Store {
   }
 
   /**
-   * Starts a renewal, unless the session lasts long enough. If it will last for `lifeMs` even without one, the renewal goes with
-   * the next batch, because a crash that loses it cannot end the session early.
+   * Renews a session's TTL, unless enough of it is left. If the session will last for `lifeMs` anyway, the renewal
+   * waits for the next batch. Losing that batch in a crash cannot end the session early.
    */
   #renew(key: string, loaded: object, lifeMs: number, ttlMs: number): void {
     const { endsAt = -Infinity, version } = this.#storedFor(key, loaded) ?? {}
@@ -393,7 +424,7 @@ export class SessionStore extends Store {
     const renewal = { type: OPERATIONS.renew, condition: CONDITIONS.always, ttlMs, argument: minTtlMs }
     if (version === undefined || endsAt - now < lifeMs + BATCH_MS) return this.#sendRenewal(key, renewal)
     if (this.#batch.size === 0) void this.#map.sleep(BATCH_MS).then(() => this.#sendBatch())
-    // The version keeps it from undoing a save that has shortened the session meanwhile.
+    // The renewal is conditional on the version, so that it cannot undo a later save that shortens the session.
     this.#batch.set(key, { ...renewal, condition: version, ttlMs: ttlMs - BATCH_MS })
   }
 
@@ -427,7 +458,11 @@ export class SessionStore extends Store {
     return stored?.key === key ? stored : undefined
   }
 
-  /** Prefers `maxAge`, because a renewal does not update the stored `expires`. Fastify sets that for each request. */
+  /**
+   * Returns how long a session should last from now, in milliseconds. With express-session, `maxAge` is preferred,
+   * because a renewal does not update the stored `expires`. With Fastify, `expires` is used, because Fastify sets it
+   * for each request.
+   */
   #lifetimeOf(session: AnySession): number {
     const { cookie } = session
     const maxAge = typeof cookie?.originalMaxAge === 'number' ? cookie.originalMaxAge : undefined // it can be `false`
@@ -463,7 +498,10 @@ function isUnchanged(stored: Stored | undefined, { cookie }: AnySession, text: s
   return text === renewed.replace(`"originalMaxAge":${maxAge},`, `"originalMaxAge":${cookie?.originalMaxAge},`)
 }
 
-/** `@fastify/session` 11.1 copies a loaded session into a new object, so only its request shows that it is not new. */
+/**
+ * Returns whether the request's cookies contain a session's id, which shows that the session is not new.
+ * `@fastify/session` 11.1 copies a loaded session into a new object, so the store cannot recognize the object.
+ */
 function isFromCookie(session: AnySession, id: string): boolean {
   return cookiesOf(session).some((value) => value.includes(`${id}.`))
 }
@@ -497,7 +535,10 @@ function generationOf(session: AnySession): string | undefined {
   return (Reflect.get(session, '__fastifySessionMetadata') as { generation?: string } | undefined)?.generation
 }
 
-/** Returns the text before the JSON of a session. Its first generation is its id. */
+/**
+ * Returns the prefix that records a session's generation before its JSON. The first generation equals the session's id,
+ * and needs no prefix.
+ */
 function markOf(id: string, generation: string = id): string {
   return generation === id ? '' : GENERATION_MARK + encodeURIComponent(fitKey(generation))
 }

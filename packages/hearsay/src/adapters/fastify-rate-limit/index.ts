@@ -24,8 +24,9 @@ interface Settings {
 }
 
 /**
- * Returns a class for the option `store` of `@fastify/rate-limit`, which counts each client's requests across all members.
- * A crash forgets at most the last 100 ms of counts, and while a key's owner is slow, each process counts by itself.
+ * Returns a class for the option `store` of `@fastify/rate-limit`, which counts each client's requests across all
+ * members. A crash forgets at most the last 100 ms of counts, and while a key's owner is slow, each process counts by
+ * itself.
  *
  * @param map - A map for rate limiters only, or a promise of it.
  * @param options - `prefix` defaults to `'fastify'`.
@@ -65,7 +66,10 @@ export function createStore(
       reply(this.#limiter.refund(key), callback)
     }
 
-    /** A limiter from `rateLimit()` or `createRateLimit()` has no route, so its limit names it. */
+    /**
+     * Returns the store for one route. A limiter from `rateLimit()` or `createRateLimit()` has no route, so its `max`
+     * and `timeWindow` identify it.
+     */
     child(settings: Settings): FastifyStore {
       const { routeInfo: { method, url } = {}, max, timeWindow } = settings
       const name = (url === undefined ? [max, timeWindow] : [method, url]).map(String).join(' ')

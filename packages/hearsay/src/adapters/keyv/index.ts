@@ -19,8 +19,8 @@ import {
 /** Options for {@link KeyvStore}. */
 export interface KeyvStoreOptions {
   /**
-   * Whether a full map makes room by evicting entries: first those that nobody has read, and then the least recently used. With
-   * `false` it refuses the write, as a list of revoked tokens needs. Default: `true`.
+   * Whether a full map makes room by evicting entries: first those that nobody has read, and then the least recently
+   * used. With `false` it refuses the write, as a list of revoked tokens needs. Default: `true`.
    */
   readonly evict?: boolean | undefined
   /** How long an operation may take, in milliseconds. Default: 30,000. */
@@ -32,8 +32,8 @@ const SHARED = 'several Keyv namespaces share one KeyvStore, so clear() is refus
 const DELETE = { type: OPERATIONS.delete, condition: CONDITIONS.always, ttlMs: Infinity }
 
 /**
- * Keeps Keyv's entries in a sharded map, under `NAMESPACE::KEY`. Give each `Keyv` its own adapter. They may share a map.
- * Keyv does not throw, so a failed write also causes a warning on the node.
+ * Keeps Keyv's entries in a sharded map, under `NAMESPACE::KEY`. Give each `Keyv` its own adapter. They may share a
+ * map. Keyv does not throw, so a failed write also causes a warning on the node.
  *
  * @example
  * import { Keyv } from 'keyv'
@@ -50,7 +50,10 @@ export class KeyvStore {
   readonly #errorListeners: ((error: unknown) => void)[] = []
   #namespace: string | undefined
   #prefix = '::'
-  /** A new `Keyv` adds a listener, and then sets the namespace. This is their number when that last happened. */
+  /**
+   * The number of listeners when the namespace was last set. Each new `Keyv` adds a listener and then sets the
+   * namespace, so a higher number shows that a second `Keyv` is using this adapter.
+   */
   #listenersAtNamespace = 0
   #isShared = false
 
@@ -73,7 +76,8 @@ export class KeyvStore {
     this.#isShared ||= isOtherKeyv && namespace !== this.#namespace
     this.#listenersAtNamespace = listeners
     this.#namespace = namespace
-    // Keyv's own prefix keeps the keys of a shared adapter apart. Ours is escaped, so that none starts with another.
+    // A shared adapter keeps its prefix, and relies on Keyv's own prefix to separate the keys. The namespace is
+    // escaped, so that no adapter's prefix starts with another's.
     if (this.#isShared) this.#map.use(async (map) => map.warn('ERR_BAD_OPTION', SHARED)).catch(() => {})
     else this.#prefix = `${fitPrefix(encodeURIComponent(namespace ?? ''))}::`
   }
@@ -108,7 +112,8 @@ export class KeyvStore {
     } catch (error) {
       const code = error instanceof HearsayError ? error.code : 'ERR_BAD_OPTION'
       map.warn(code, `a write of Keyv has failed: ${errorMessage(error)}`)
-      // A miss is better than the old value. Reads on this node wait for the deletion, and it outlasts the caller's timeout.
+      // After a failed write, a cache deletes the key, because a miss is better than a stale value. The deletion
+      // continues after the caller's timeout.
       const deleting = this.#evicts && map.change(name, DELETE, { timeoutMs: MAX_TIMEOUT_MS }).catch(() => {})
       if (deleting !== false && code !== 'ERR_TIMEOUT' && code !== 'ERR_EMPTY_RING')
         await map.waitAtMost(this.#limits.timeoutMs ?? DEFAULT_TIMEOUT_MS, deleting)
@@ -141,7 +146,7 @@ export class KeyvStore {
     }
   }
 
-  /** A long key is stored with its value. */
+  /** Reads an entry with its original key. If the key had to be hashed, the original is stored with the value. */
   async #read(fitted: string, isUse: boolean): Promise<[key: string, value: unknown] | undefined> {
     try {
       const entry = await this.#map.use((map) => map.peek(this.#prefix + fitted, this.#limits, isUse))

@@ -12,9 +12,9 @@ export interface ThrottlerRecord {
 }
 
 /**
- * Counts each client's requests across all members, for the option `storage` of `ThrottlerModule`. As with Redis, a window
- * starts with the client's first request. A crash forgets at most the last 100 ms of counts, and while a key's owner is
- * slow, each process counts by itself.
+ * Counts each client's requests across all members, for the option `storage` of `ThrottlerModule`. As with Redis, a
+ * window starts with the client's first request. A crash forgets at most the last 100 ms of counts, and while a key's
+ * owner is slow, each process counts by itself.
  *
  * @example
  * const { ThrottlerModule } = await import('@nestjs/throttler')

@@ -11,8 +11,8 @@ export interface RateLimiterHearsayOptions extends IRateLimiterStoreOptions {
   /** A map for rate limiters only, or a promise of it. */
   storeClient: ShardedMapSource
   /**
-   * How long a request waits for a key's owner that does not answer, in milliseconds, before this process counts by itself.
-   * With 0, no request waits, and the limit is approximate. Default: 150.
+   * How long a request waits for a key's owner that does not answer, in milliseconds, before this process counts by
+   * itself. With 0, no request waits, and the limit is approximate. Default: 150.
    */
   timeoutMs?: number | undefined
 }
@@ -21,8 +21,8 @@ export interface RateLimiterHearsayOptions extends IRateLimiterStoreOptions {
 const StoreLimiter: typeof RateLimiterStoreAbstract = Object.getPrototypeOf(flexible.RateLimiterMemcache) as never
 
 /**
- * Counts each key's points across all members, in place of `RateLimiterRedis`. A crash forgets at most the last 100 ms of
- * points, and while a key's owner is slow, each process counts by itself.
+ * Counts each key's points across all members, in place of `RateLimiterRedis`. A crash forgets at most the last 100 ms
+ * of points, and while a key's owner is slow, each process counts by itself.
  *
  * @example
  * const node = await createNode({ plugins: [shardedMap()] })
@@ -55,8 +55,8 @@ export class RateLimiterHearsay extends StoreLimiter {
   }
 
   /**
-   * @internal A duration of 0 means that the points never expire. The key's owner applies `blockDuration`, because only it
-   * knows when the points cross the limit, and whether a longer block is in force.
+   * @internal A duration of 0 means that the points never expire. The key's owner applies `blockDuration`, because only
+   *   it knows when the points cross the limit, and whether a longer block is in force.
    */
   async _upsert(
     key: string,

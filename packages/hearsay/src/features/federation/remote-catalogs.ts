@@ -115,7 +115,10 @@ export class RemoteCatalogs {
     throw new HearsayError('ERR_NO_SUCH_DATACENTER', message)
   }
 
-  /** Any member can register the gateways' service, but only an operator can certify a name. */
+  /**
+   * Returns the gateways in the catalog. In strict mode, a gateway also needs a certified name with the gateway prefix,
+   * because any member can register the gateway service.
+   */
   #listedGateways(): readonly ServiceInstance[] {
     const listed = this.#catalog.view.instances(GATEWAY_SERVICE)
     const isCertified = (name: string): boolean => name.startsWith(GATEWAY_PREFIX) && !!this.#context.node.member(name)

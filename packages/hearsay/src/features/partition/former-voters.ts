@@ -54,7 +54,7 @@ export class FormerVoters {
     return [...new Map(silent)]
   }
 
-  /** Tries to connect to a former voter. It is no longer silent if its address refuses, and is on this host. */
+  /** Checks whether a former voter has exited. A refused connection proves that only if the voter was on this host. */
   async check([name, address]: Identity): Promise<void> {
     const { membership } = this.#context
     const { host, port } = parseAddress(address)

@@ -225,7 +225,9 @@ export class Partition {
     return this.#guard.lease
   }
 
-  /** @internal The voters' records of the rings' views. A listener of {@link watchLease} is called when a write ends. */
+  /**
+   * @internal The voters' records of the rings' views. A listener of {@link watchLease} is called when a write ends.
+   */
   get views(): ViewRegister {
     return this.#guard.views
   }
@@ -260,7 +262,7 @@ export class Partition {
       void departed.then(resolve)
       this.#context.run(() => this.#guard.handOver())
     })
-    // The last voter needs no confirmation, unless a member behind a partition may still count on it.
+    // The last voter may leave without a confirmation, unless members behind a partition may still count it as a voter.
     const others = node.members().filter(({ self, status }) => !self && status !== 'left')
     const isCutOff = hadVote && others.length > 0 && others.every(({ status }) => status === 'failed')
     if (this.#guard.isDepartureConfirmed && !isCutOff) return

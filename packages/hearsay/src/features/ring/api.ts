@@ -11,12 +11,12 @@ export interface RingApi {
     options: RingOptions<Decoded<C>, Decoded<C>, Decoded<C>> & { readonly codec: C },
   ): Ring<Decoded<C>, Decoded<C>>
   /**
-   * Joins a ring. A ring divides keys among its members. It keeps no copies, so a member that crashes loses the state of
-   * its keys. Keep state that must survive a crash in a sharded map or a database.
+   * Joins a ring. A ring divides keys among its members. It keeps no copies, so a member that crashes loses the state
+   * of its keys. Keep state that must survive a crash in a sharded map or a database.
    *
    * @param name - 1 to 128 bytes of UTF-8. Names that begin with `map:` belong to sharded maps.
-   * @throws {HearsayError} `ERR_BUSY` if this node has the ring open with other options, or has closed it and its aborted
-   *   work is still running; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_BUSY` if this node has the ring open with other options, or has closed it and its
+   *   aborted work is still running; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
    * @example
    * const node = await createNode({ plugins: [ring()] })
    * const counts = new Map<string, number>()
@@ -44,8 +44,8 @@ export interface RingOptions<Request = unknown, Response = unknown, State = unkn
   /** The per-key state that moves to a key's new owner: a `Map`, or your own hooks. Default: none. */
   readonly state?: RingState<State> | undefined
   /**
-   * Lets the handlers and holds of one key run at the same time. A handler that awaits between reading and writing state
-   * then needs its own lock. Default: `false`.
+   * Lets the handlers and holds of one key run at the same time. A handler that awaits between reading and writing
+   * state then needs its own lock. Default: `false`.
    */
   readonly concurrent?: boolean | undefined
   /**
@@ -242,8 +242,8 @@ export interface Ring<Request = unknown, Response = unknown> extends Handle<Ring
 /** The result of `ring.acquire()`. */
 export interface KeyHold {
   /**
-   * Ends the hold. Call it even if `signal` has aborted, because the key takes no other work on this node until then. The
-   * result rejects if the key's new state cannot be encoded. Further calls return the same promise.
+   * Ends the hold. Call it even if `signal` has aborted, because the key takes no other work on this node until then.
+   * The result rejects if the key's new state cannot be encoded. Further calls return the same promise.
    */
   readonly release: () => Promise<void>
   /**
@@ -315,7 +315,10 @@ export interface RingStats {
   readonly handoffTimeouts: number
   /** The number of keys with a conflict: this node received a state for the key, but already held a different state. */
   readonly conflicts: number
-  /** The option `backups` of a sharded map, whose ring is named `map:NAME`. This and the fields below are 0 in other rings. */
+  /**
+   * The option `backups` of a sharded map, whose ring is named `map:NAME`. This and the fields below are 0 in other
+   * rings.
+   */
   readonly backups: number
   /** The number of keys that this node owns. */
   readonly keys: number
@@ -327,7 +330,10 @@ export interface RingStats {
   readonly bytes: number
   /** The number of sessions or cached values that this node has evicted before any client had read them. */
   readonly evictedUnused: number
-  /** The number of those that it has evicted although a client had read them. For sessions, each is a user who was logged out. */
+  /**
+   * The number of entries that this node has evicted after a client had read them. Evicting such a session logs its
+   * user out.
+   */
   readonly evictedUsed: number
   /** The number of the map's `loss` events. */
   readonly losses: number

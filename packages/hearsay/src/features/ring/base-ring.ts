@@ -12,8 +12,8 @@ import type { BaseContext } from './context.ts'
 const ANNOUNCE_MS = 1000
 
 /**
- * This node's membership of one ring: its weight, its quorum, its readiness and its leave. A subclass has the keys, and moves
- * them when their owners change. `OpenRing` hands them over, and a sharded map replicates them.
+ * This node's membership of one ring: its weight, its quorum, its readiness and its leave. A subclass stores the keys,
+ * and moves them when their owners change. `OpenRing` hands the keys over, and a sharded map replicates them.
  */
 export abstract class BaseRing<
   Events extends HandleEvents & Record<keyof Events, unknown[]> = HandleEvents,

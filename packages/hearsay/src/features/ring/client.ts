@@ -71,7 +71,8 @@ export class RingClient {
     writeChain(writer)
     writer.double(0)
     const payload = writer.toBytes()
-    // The member's version is a fencing token: a request can wait in a socket for longer than the member stays the owner.
+    // The member's version is a fencing token: a request can wait in a socket for longer than the member stays the
+    // owner.
     const payloadFor = (member: string): Uint8Array => {
       new DataView(payload.buffer, payload.byteOffset).setFloat64(
         payload.length - 8,

@@ -10,7 +10,7 @@ import type { Ownership } from './protocol/ownership.ts'
 
 type Counter = 'requests' | 'failed' | 'served' | 'keysSent' | 'keysReceived' | 'handoffTimeouts' | 'conflicts'
 
-/** The state and the services that every open ring has, also that of a sharded map. */
+/** The state and the services of any open ring, including the ring of a sharded map. */
 export interface BaseContext {
   readonly node: BaseNode
   readonly settings: BaseSettings
@@ -51,7 +51,10 @@ export function invariantOf(ring: Pick<RingContext, 'run'>, condition: boolean, 
   if (!condition) ring.run(() => invariant(condition, rule))
 }
 
-/** Runs work that is not awaited. A violation in it has stopped the node, and must not also end the process. */
+/**
+ * Runs work that is not awaited. If an invariant violation in the work has already stopped the node, the error is
+ * swallowed, so that it does not also crash the process.
+ */
 export function inBackground(work: Promise<void>): void {
   work.catch((error: unknown) => {
     if (!(error instanceof InvariantViolation && error.hasStoppedNode)) throw error

@@ -23,8 +23,8 @@ interface HoldsOwner {
 }
 
 /**
- * The keys that this node is working on. The ring can abort work, but cannot force it to stop. Work that has been cut off
- * may therefore still write, so its key takes no other work on this node until it has ended.
+ * The keys that this node is working on. The ring can cut work off by aborting its signal, but cannot force the work to
+ * stop. Such work may still write, so this node starts no other work on the key until it has ended.
  */
 export class Holds {
   readonly #byKey = new Map<string, Set<Hold>>()

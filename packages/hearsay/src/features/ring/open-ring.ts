@@ -39,8 +39,8 @@ const RETRY_MS = 500
 const HOLDS_PER_TURN = 256
 
 /**
- * A ring that runs the application's code on each key's owner, and hands the key's state over when it moves. Methods that are
- * not part of {@link Ring} are for the plugin's use only.
+ * A ring that runs the application's code on each key's owner, and hands the key's state over when it moves. Methods
+ * that are not part of {@link Ring} are for the plugin's use only.
  */
 export class OpenRing extends BaseRing<RingEvents, RingContext> implements Ring {
   readonly server: RingServer

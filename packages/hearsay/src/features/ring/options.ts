@@ -45,7 +45,7 @@ export const RING_RULES: Rules<RingOptions> = {
   signal: SIGNAL,
 }
 
-/** The settings that every open ring has, also that of a sharded map. */
+/** The settings of any open ring, including the ring of a sharded map. */
 export interface BaseSettings {
   /** The kind and the name of the object that the application has opened. */
   readonly kind: 'ring' | 'sharded map'

@@ -188,7 +188,9 @@ export class RingServer {
       .then((hasEnded) => (hasEnded ? undefined : Promise.reject(cycle)))
   }
 
-  /** Returns the keys whose work has gone on for `handoffTimeoutMs`, although it was aborted or other work waits for it. */
+  /**
+   * Returns the keys whose work has gone on for `handoffTimeoutMs`, although it was aborted or other work waits for it.
+   */
   findStuck(): string[] {
     const { host, settings, holds } = this.#ring
     const blocking = [...holds.keys()].filter((key) => {
@@ -347,7 +349,7 @@ export class RingServer {
   }
 }
 
-/** A closed ring and a caller that has gone are no errors of the request. */
+/** Turns a rejected admission into undefined. A closed ring or a caller that has gone is not an error to report. */
 function orNothing(admission: Eventual<Admission>): Promise<Admission> {
   return Promise.resolve(admission).catch(() => undefined)
 }

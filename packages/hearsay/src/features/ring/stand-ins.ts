@@ -44,9 +44,9 @@ interface Absence extends Omit<Presence, 'state'> {
 }
 
 /**
- * Keeps a member that has been away from serving old state. After a long pause or the end of
- * its lease, the member asks the others which shards they have served since. It discards its state of those, and of the
- * shards that a member which is now gone may have served.
+ * Keeps a member that has been away from serving stale state. After a long pause or the end of its lease, the member
+ * asks the others which shards they have served meanwhile. It discards its state of those shards. It also discards the
+ * shards that may have been served by a member that is now gone.
  */
 export class StandIns {
   readonly #ring: RingContext
@@ -202,7 +202,7 @@ export class StandIns {
     const remaining = [...rivals].flatMap(([instance, rival]) => (this.#members.has(instance) ? rival : []))
     const doubtful = new Set<number>()
     const outdated: string[] = []
-    // Work that is running may still write what it has read before the absence.
+    // Include the keys with running work, which may write back state that it read before this node was away.
     for (const key of new Set([...this.#states.keys(), ...holds.running])) {
       const shard = shardOf(key)
       const standIns = gone.filter((one) => remaining.every((rival) => outranks(one.candidate, rival, shard)))

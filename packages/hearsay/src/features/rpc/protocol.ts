@@ -96,8 +96,9 @@ export const RPC_PROTOCOL: Protocol<RpcMessage, RpcEvent> = {
 }
 
 /**
- * Returns whether a method still runs during a quarantine. A quarantined member keeps its keys, so it must serve them.
- * An agent keeps granting locks, so it must learn of another strong store.
+ * Returns whether an rpc method is allowed despite a quarantine. Ring and map methods are, because a quarantined member
+ * still owns its keys. So is the agent's `kv` method, because a quarantined agent still grants locks, and must learn if
+ * another strong store exists.
  */
 export function crossesQuarantine(method: string): boolean {
   return /^hearsay\.(?:ring\.|map\.|agent\.kv$)/.test(method)

@@ -15,7 +15,8 @@ export interface ShardedMapApi {
    * options or the same ones returns that handle.
    *
    * @param name - 1 to 100 bytes of UTF-8.
-   * @throws {HearsayError} `ERR_BUSY` if the map is open with other options; `ERR_BAD_OPTION`; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_BUSY` if the map is open with other options; `ERR_BAD_OPTION`; `ERR_ABORTED`;
+   *   `ERR_CLOSED`.
    * @example
    * const node = await createNode({ plugins: [shardedMap()] })
    * const sessions = node.shardedMap<{ user: string }>('sessions')
@@ -35,10 +36,15 @@ export interface ShardedMapOptions<T = unknown> extends Pick<RingOptions, 'weigh
    */
   readonly backups?: number | undefined
   /**
-   * The memory that this node gives to the map's keys and backups, in bytes. Each key counts with its value and 200 bytes,
-   * and the index takes up to 2.3 MB. Writes that need more fail with `ERR_STORE_FULL`, except that a session store and a Keyv
-   * store evict. Sessions may exceed the limit by a fifth. A failover may exceed it too, and so may the backups of a burst of
-   * writes. Default: a fifth of the JavaScript heap's limit, divided among the maps without this option, and at most 512 MiB.
+   * The memory that this node gives to the map's keys and backups, in bytes. An entry counts as its key and value plus
+   * 200 bytes. The map's index takes up to 2.3 MB.
+   *
+   * A write that does not fit fails with `ERR_STORE_FULL`. A session store and a Keyv store evict entries instead.
+   *
+   * The limit is not strict. Sessions may exceed it by a fifth. A node may also exceed it after a failover, or when it
+   * stores the backups of a burst of writes.
+   *
+   * Default: a fifth of the JavaScript heap's limit, divided among the maps without this option, and at most 512 MiB.
    */
   readonly maxBytes?: number | undefined
   /** Closes the map when aborted. */
@@ -46,23 +52,24 @@ export interface ShardedMapOptions<T = unknown> extends Pick<RingOptions, 'weigh
 }
 
 /**
- * A map whose keys are divided among the members, and that survives the crash of a member. A write runs on the
- * key's owner, and resolves once the backups have it. If the owner fails, the operation is sent to the next one,
- * and takes effect once (Lee et al., "Implementing Linearizability at Large Scale and Low Latency", 2015). The keys are
- * in memory. With the node's option `dataDir`, each holder also stores a write before it acknowledges it, so the keys survive
- * any stop of all members. A map with `requireQuorum` is never stored.
+ * A map whose keys are divided among the members, and that survives the crash of a member. A write runs on the key's
+ * owner, and resolves once the backups have it. If the owner fails, the operation is sent to the next one, and takes
+ * effect once (Lee et al., "Implementing Linearizability at Large Scale and Low Latency", 2015). The keys are in
+ * memory. With the node's option `dataDir`, each holder also stores a write before it acknowledges it, so the keys
+ * survive any stop of all members. A map with `requireQuorum` is never stored.
  *
  * Any member that has a key reads it locally. One member's operations on one key take effect in the order of the calls.
  *
  * A key is a string of at most 1,024 bytes, and a value has at most 1 MiB when encoded. `timeoutMs` defaults to 30,000,
  * and may be up to 300,000.
  *
- * An operation that fails with `ERR_TIMEOUT`, `ERR_ABORTED`, `ERR_CLOSED` or `ERR_MEMBER_LOST` may have taken effect. With
- * any other code it has changed nothing: `ERR_BAD_OPTION`, `ERR_NOT_PLAIN`, `ERR_TOO_LARGE`, `ERR_STORE_FULL`, `ERR_BUSY`,
- * `ERR_UNDECODABLE`, `ERR_EMPTY_RING`, `ERR_UNAVAILABLE`, or `ERR_FILE` while a holder's disk is full or broken.
+ * An operation that fails with `ERR_TIMEOUT`, `ERR_ABORTED`, `ERR_CLOSED` or `ERR_MEMBER_LOST` may have taken effect.
+ * With any other code it has changed nothing: `ERR_BAD_OPTION`, `ERR_NOT_PLAIN`, `ERR_TOO_LARGE`, `ERR_STORE_FULL`,
+ * `ERR_BUSY`, `ERR_UNDECODABLE`, `ERR_EMPTY_RING`, `ERR_UNAVAILABLE`, or `ERR_FILE` while a holder's disk is full or
+ * broken.
  *
- * `ready()` resolves when this node has its share of the keys, and every key has its backups. `close()` and `node.leave()`
- * hand both over.
+ * `ready()` resolves when this node has its share of the keys, and every key has its backups. `close()` and
+ * `node.leave()` hand both over.
  */
 export interface ShardedMap<T = unknown> extends Handle<ShardedMapEvents> {
   /** Resolves with a key's value, or with `undefined` if it has none. */
@@ -110,8 +117,10 @@ export interface ShardedMap<T = unknown> extends Handle<ShardedMapEvents> {
   /** Resolves with the number of keys. It asks every owner. */
   size(options?: RequestOptions): Promise<number>
   /**
-   * Deletes all keys, page by page. A key that is written meanwhile may remain or not. `timeoutMs` applies to each page.
-   * @throws {HearsayError} `ERR_UNAVAILABLE` if some keys are only on the disks of members that are down. The others are deleted.
+   * Deletes all keys, page by page. A key that is written meanwhile may remain or not. `timeoutMs` applies to each
+   * page.
+   * @throws {HearsayError} `ERR_UNAVAILABLE` if some keys are only on the disks of members that are down. The others
+   *   are deleted.
    */
   clear(options?: RequestOptions): Promise<void>
 }
@@ -136,8 +145,8 @@ export interface ShardedMapEntry<T = unknown> {
 /** The events of a sharded map. */
 export interface ShardedMapEvents extends HandleEvents {
   /**
-   * All members that had some of the keys are gone, so those keys are now empty. Without `requireQuorum`, the members may
-   * only be behind a partition, and their keys return with them.
+   * All members that had some of the keys are gone, so those keys are now empty. Without `requireQuorum`, the members
+   * may only be behind a partition, and their keys return with them.
    */
   loss: [loss: { readonly members: readonly string[] }]
 }

@@ -23,26 +23,32 @@ import {
   STATUSES,
 } from './wire.ts'
 
-/** An owner must still know the result of a write at its last attempt. */
+/** The longest timeout of an operation. Retries must end before the owner forgets the result of the first attempt. */
 export const MAX_TIMEOUT_MS: number = RESULT_MS / 2
 /** A member that has not answered for this long is slow. */
 export const SLOW_MS = 150
-/** How long a call with a fallback waits for members that answer, but are still moving its key. */
+/** How long a call waits for its key to move to a new owner, before the call's fallback runs. */
 export const MOVING_MS = 1000
 /** How long a `peek` waits for this node's earlier writes of its key. */
 const ORDER_MS = 25
-/** A node that has no cluster or no quorum this long after its grace period is cut off, and no longer just starting. */
+/**
+ * How long after its grace period a node still counts as starting. After that, a node without a cluster or a quorum
+ * counts as cut off.
+ */
 const STARTING_MS = 3000
 const BACKOFF_MS = { min: 2, max: 500 } as const
 /** The most operations that wait behind another one on their key. */
 const MAX_QUEUED = { perKey: 50_000, total: 250_000 } as const
-/** An operation on this node's own keys needs no I/O, so a loop of them would keep timers and sockets from ever running. */
+/**
+ * After this many local operations, the client yields to the event loop. Local operations need no I/O, so a loop of
+ * them would otherwise starve timers and sockets.
+ */
 const LOCAL_PER_TURN = 256
 const SLAB = new Slab()
 
 /** How an operation waits. */
 export interface CallOptions extends RequestOptions {
-  /** Whether it fails at once while this node knows that it is cut off. */
+  /** Whether the operation fails at once if this node knows that it is cut off from the cluster. */
   readonly failsFast?: boolean
   /** Whether a `peek` overtakes this node's earlier operations on its key at once. */
   readonly isUnordered?: boolean
@@ -61,7 +67,7 @@ class Call {
   resolve!: (response: Uint8Array) => void
   reject!: (error: Error) => void
   fallback: CallOptions['fallback']
-  /** The calls that have had to wait for an earlier one on the key. A call stays there until it has ended. */
+  /** The key's queue, if this call had to wait for an earlier call. The call stays in the queue until it ends. */
   queue: Set<Call> | undefined
   request: Request | undefined
   timer: Ticket = 0
@@ -69,7 +75,7 @@ class Call {
   hasEnded = false
 
   constructor(key: string, operation: Operation, options: CallOptions, trace: TraceContext | undefined, now: number) {
-    // A codec may return the caller's own buffer.
+    // The argument is copied, because a codec may return the caller's own buffer.
     const { argument } = operation
     this.key = isRead(operation) ? key : copyString(key) // this node may store it
     this.operation = typeof argument === 'object' ? { ...operation, argument: SLAB.copy(argument) } : operation
@@ -88,7 +94,7 @@ class Call {
 class Request implements Batch {
   readonly key: string
   readonly shard: number
-  /** The calls of each operation. Consecutive reads share one. */
+  /** The calls, grouped by the operation that answers them. Consecutive reads share one operation. */
   readonly groups: readonly (readonly Call[])[]
   readonly operations: readonly Operation[]
   slot = 0
@@ -97,9 +103,9 @@ class Request implements Batch {
   /** The number of calls that have not ended. */
   calls = 0
   queue: Set<Call> | undefined
-  /** The members that have the request. Only a read is with several. */
+  /** The attempts in flight, one per member. Only a read is sent to several members at once. */
   attempts: (Attempt & { readonly member: string; ticket: Ticket })[] = []
-  /** The members that have not served it since the last backoff. */
+  /** The members that have declined or failed to serve the request since the last backoff. */
   refusals: string[] = []
   backoffMs: number = BACKOFF_MS.min
   timer: Ticket = 0
@@ -123,9 +129,13 @@ class Request implements Batch {
 }
 
 /**
- * Sends a map's operations to the holders of their keys. A key has one request in flight, and all operations that arrive
- * meanwhile form the next one, so no retry can reorder them. A member never keeps a request waiting for a key that is
- * moving: the client asks again, and can therefore distinguish a slow member from a slow move.
+ * Sends a map's operations to the holders of their keys.
+ *
+ * Each key has one request in flight. Operations that arrive meanwhile form the next request, so a retry cannot reorder
+ * them.
+ *
+ * If a key is moving to a new owner, a member refuses the request at once, and the client retries. A missing reply
+ * therefore means a slow member, and not a slow move.
  */
 export class MapClient {
   readonly #holder: Holder
@@ -137,7 +147,7 @@ export class MapClient {
   readonly #backingOff = new Set<Request>()
   readonly #freeIds: Pick<Batch, 'slot' | 'sequence'>[] = []
   readonly #waiters: Waiters
-  /** When a node that has no cluster or no quorum is no longer just starting. */
+  /** Until this time, a node without a cluster or a quorum counts as starting, and not as cut off. */
   readonly #startsUntil: number
   #queued = 0
   #local = 0
@@ -215,7 +225,10 @@ export class MapClient {
     return call.promise
   }
 
-  /** Returns the request for which an operation must wait. A `peek` does not wait for renewals, which leave the value as it is. */
+  /**
+   * Returns the request for which an operation must wait. A `peek` does not wait for renewals, which leave the value as
+   * it is.
+   */
   #precedes(key: string, operation: Operation): Request | undefined {
     const current = this.#byKey.get(key)
     if (current === undefined || !isPeek(operation) || !current.operations.every(isRenewal)) return current
@@ -223,7 +236,7 @@ export class MapClient {
     return undefined
   }
 
-  /** Does what is due for a call that is still waiting, and sets its timer. */
+  /** Checks whether a waiting call must time out, run its fallback, or try another holder. Schedules the next check. */
   #review(call: Call, now: number): void {
     const { operation, fallback, options } = call
     const { timeoutMs = DEFAULT_TIMEOUT_MS } = options
@@ -232,7 +245,8 @@ export class MapClient {
     if (waitMs <= 0) return this.#cancel(call, this.#timeout(call, timeoutMs))
     if (fallback !== undefined) {
       const silentMs = this.silentMs(call.request?.shard ?? shardOf(call.key))
-      // A process that has just started knows no counts, so it would let every client begin at zero.
+      // A process that has just started waits longer before it falls back. It knows no counts yet, so its fallback
+      // would start every client at zero.
       const movingMs = Math.max(Math.max(fallback.afterMs, MOVING_MS) - ageMs, this.#startsUntil - now)
       const leftMs = Math.min(fallback.afterMs - silentMs, movingMs)
       if (leftMs > 0) waitMs = Math.min(waitMs, leftMs)
@@ -245,7 +259,7 @@ export class MapClient {
     call.timer = this.#connections.setTimer(waitMs, () => this.#review(call, this.#holder.context.host.now()))
   }
 
-  /** Sends a read to another holder if those that have it are slow. Returns when to check again. */
+  /** Sends a read to another holder if the holders asked so far are slow. Returns the delay until the next check. */
   #hurry(call: Call, ageMs: number): number {
     if (call.request === undefined) {
       if (!isPeek(call.operation)) return SLOW_MS
@@ -327,7 +341,8 @@ export class MapClient {
     const { host, node } = this.#holder.context
     const serve = (): void => {
       if (request.hasEnded) return
-      // The later reply comes from within the replication protocol, which must not be entered again.
+      // An asynchronous reply is deferred, because it comes from inside the replication protocol, which is not
+      // reentrant.
       const later = (reply: Reply): void => host.afterCallback(() => attempt.onReply(reply))
       const reply = this.#service.serve(request.key, request, node.name, request.first.trace, later)
       if (reply !== undefined) attempt.onReply(reply)
@@ -377,7 +392,7 @@ export class MapClient {
     this.#dispatch(request)
   }
 
-  /** Ends the backoffs whenever a key may have got an owner that serves it. */
+  /** Retries the waiting requests as soon as the ring changes, because their keys may be available now. */
   async #watchRing(): Promise<void> {
     const holder = this.#holder
     const { ownership } = holder.context
@@ -398,7 +413,8 @@ export class MapClient {
   #cancel(call: Call, error: HearsayError): void {
     const { request, operation } = call
     this.#end(call, error)
-    // This code promises that the write never runs, so the other calls go on in a request without it.
+    // `ERR_EMPTY_RING` promises that the write never runs. Its request is therefore dropped, and the remaining calls
+    // are sent in a new request.
     const isWithdrawn = error.code === 'ERR_EMPTY_RING' && !isRead(operation)
     if (request !== undefined && (request.calls === 0 || isWithdrawn)) this.#finish(request)
     else this.#waiters.notify()
@@ -458,7 +474,10 @@ export class MapClient {
     return this.#error('ERR_TIMEOUT', `${problem}; it may or may not have run`)
   }
 
-  /** Returns an error which says that nothing has changed, unless an earlier attempt may have run. */
+  /**
+   * Returns `error`, which tells the caller that nothing has changed. If an earlier attempt may have run, returns
+   * `ERR_MEMBER_LOST` instead.
+   */
   #definite<E extends Error>(request: Request | undefined, error: E): E | HearsayError {
     return request?.isRetry === true
       ? this.#error('ERR_MEMBER_LOST', `may have run, and cannot be retried: ${error.message}`, error)
@@ -470,7 +489,10 @@ export class MapClient {
   }
 }
 
-/** Takes operations from the front of a queue. Consecutive reads of one kind share one, and a read at the front goes alone. */
+/**
+ * Chooses the calls for the next request from the front of a queue. Consecutive reads of one type share one operation.
+ * A request that starts with a read has no other operation.
+ */
 function nextBatch(queue: ReadonlySet<Call>, max: number): Call[][] {
   const groups: [Call, ...Call[]][] = []
   let bytes = 0

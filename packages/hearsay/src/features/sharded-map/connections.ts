@@ -18,10 +18,13 @@ const ITEM_BYTES = 256
 const MESSAGE_BYTES = MAX_ITEMS * ITEM_BYTES
 /** After sending this much, a connection waits until the transport has room. */
 const BURST_BYTES = 256 * 1024
-/** While more than this waits for a member, nothing is sent to it, served for it, or even answered. */
+/**
+ * Limits on the bytes queued for one member. Above `send`, this node sends the member no new requests. Above `serve`,
+ * it refuses the member's requests. Above `answer`, it does not reply at all.
+ */
 const MAX_QUEUED_BYTES = { send: 32 * 2 ** 20, serve: 64 * 2 ** 20, answer: 128 * 2 ** 20 } as const
 
-/** Serves a request. Unless it returns the reply, it passes the reply to `later`. */
+/** Serves a request. Returns the reply if it is ready at once, and otherwise passes it to `later`. */
 export type Serve = (request: KeyRequest, from: string, later: (reply: Reply) => void) => Reply | undefined
 
 /** A request that waits for a member's reply. */
@@ -47,10 +50,13 @@ class Connection {
   outbox: Outgoing[] = []
   queuedBytes = 0
   burstBytes = 0
-  /** The id of the last request that needs no other member, and the highest id that has been answered. */
+  /**
+   * `promptId` is the id of the last prompt request: one that the member can answer without waiting for other members.
+   * `answeredId` is the highest id that the member has answered.
+   */
   promptId = 0
   answeredId = 0
-  /** Since when the member has owed an answer to such a request, and sent nothing. */
+  /** The time since which the member has been silent with a prompt request unanswered, or Infinity. */
   silentSince = Number.POSITIVE_INFINITY
 
   constructor(peer: PeerId, name: string) {
@@ -59,7 +65,10 @@ class Connection {
   }
 }
 
-/** Carries the requests of all maps of a node. All that one callback has for a member goes in one message. */
+/**
+ * Carries the requests of all maps of a node. The requests and replies that one event-loop callback produces for a
+ * member are sent together.
+ */
 export class Connections {
   readonly #context: PluginContext
   readonly #mounted: MountedProtocol<MapLayer, MapEvent>
@@ -122,7 +131,10 @@ export class Connections {
     return since === Number.POSITIVE_INFINITY ? 0 : this.#context.host.now() - since
   }
 
-  /** Like `host.schedule()`, but cheaper, and the timer waits until the input of a pause has been read. */
+  /**
+   * Like `host.schedule()`, but cheaper. After a pause of the process, the timer fires only once the messages that
+   * arrived during the pause have been read.
+   */
   setTimer(delayMs: number, action: () => void): Ticket {
     const ticket = (this.#lastTimer = (this.#lastTimer % 0x3fff_ffff) + 1)
     this.#timers.set(ticket, { id: this.#mounted.layer.setTimer(Math.max(0, Math.ceil(delayMs)), ticket), action })
@@ -136,7 +148,10 @@ export class Connections {
     this.#mounted.layer.clearTimer(timer.id)
   }
 
-  /** A member's last requests can be read after it has gone. They get no reply, which could reach its successor. */
+  /**
+   * Creates the connection to a member, or returns undefined if the member is gone. A departed member's last requests
+   * get no reply, because the reply could reach the process that has replaced it.
+   */
   #open(peer: PeerId | undefined): Connection | undefined {
     const name = peer !== undefined && this.#mounted.peers.includes(peer) ? this.#mounted.peers.nameOf(peer) : undefined
     if (name === undefined) return undefined

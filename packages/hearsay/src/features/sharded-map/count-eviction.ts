@@ -5,9 +5,12 @@ import { checkRoom } from './memory.ts'
 import type { LocalShard } from './protocol/replicated-shards.ts'
 import { Entry, sizeOf } from './protocol/shard-copy.ts'
 
-/** A search looks at about `size` keys, and takes this share of one limiter's counts. A limiter with fewer than `min` loses none. */
+/**
+ * A search samples about `size` keys, and picks the fraction `share` of one limiter's counts as victims. A limiter with
+ * fewer than `min` counts in the sample is spared.
+ */
 const SAMPLE = { size: 4096, share: 1 / 8, min: 32 } as const
-/** Has about the size of a count. */
+/** A placeholder entry, used to estimate the memory that a new count needs. */
 const NEW_COUNT = new Entry({ writer: 0, version: 0 }, new Uint8Array(8), 0)
 
 interface Victim {
@@ -18,8 +21,9 @@ interface Victim {
 }
 
 /**
- * Makes room for new counts in a full map. It evicts the lowest counts of the limiter that has the most keys, and bans last. A
- * flood of keys therefore frees neither a client that is at its limit, nor a client of another limiter.
+ * Makes room for new counts in a full map. It evicts the lowest counts of the limiter that has the most keys, and
+ * evicts bans last. A flood of new keys therefore does not reset a client that is at its limit, or the clients of
+ * another limiter.
  */
 export class CountEviction {
   readonly #holder: Holder
@@ -47,7 +51,7 @@ export class CountEviction {
     if (!isCrowded && this.#victims.length === 0) this.#victims = this.#lowestIn(shards.local, shards.local.keys)
     const victims = isCrowded ? this.#lowestIn([shard], shard.copy.size) : this.#victims
     if (victims.length === 0) return undefined // a few counts may exceed the limit
-    // Freeing twice the need lets a map shrink that a failover has overfilled.
+    // Free twice as much as the new count needs, so that a map shrinks again after a failover has overfilled it.
     for (let bytes = isCrowded ? Infinity : 2 * sizeOf(key, NEW_COUNT); bytes > 0 && victims.length > 0; ) {
       const victim = victims.pop() as Victim
       if (!this.#isCurrent(victim) || (sparesBans && victim.count.isBlocked)) continue
@@ -62,7 +66,10 @@ export class CountEviction {
     return this.#holder.shards.open(shard)?.get(key) === entry
   }
 
-  /** Samples evenly among `total` keys. A sample of whole shards could miss those that a client has crowded. */
+  /**
+   * Chooses victims from an even sample of the `total` keys. Sampling whole shards instead could miss a shard that a
+   * client has flooded with keys.
+   */
   #lowestIn(shards: Iterable<LocalShard>, total: number): Victim[] {
     const { host, ownership } = this.#holder.context
     const step = Math.max(1, Math.ceil(total / SAMPLE.size))

@@ -2,10 +2,10 @@ import { ByteReader, type ByteWriter } from 'hearsay-common'
 import { writerFor } from '../ring/index.ts'
 import { COUNTS, MAX_TTL_MS, type Operation, readTtl, roundTtl, writeTtl } from './wire.ts'
 
-/** `maxBytes` allows one count outside of the map for this many bytes. */
+/** A process's local table may hold one count for every this many bytes of `maxBytes`. */
 const BYTES_PER_COUNT = 4096
 const MIN_COUNTS = 1024
-/** A full table treats all counts above this one, and all bans, as equal. */
+/** When a full table chooses counts to evict, bans and all counts above this value have the same priority. */
 const MAX_RANK = 65_536
 
 /** Ends a limiter's prefix in the key of a count. */
@@ -21,7 +21,7 @@ export interface Count {
   readonly value: number
   /** The end of the window, on this member's monotonic clock. */
   readonly expiresAt: number
-  /** Whether a penalty or a ban has set the end. */
+  /** Whether a penalty or a ban has set `expiresAt`. */
   readonly isBlocked: boolean
 }
 
@@ -58,7 +58,7 @@ export function applyCount(
     return { value, expiresAt: now + Math.min(penalty.blockMs * multiple, MAX_TTL_MS), isBlocked: true }
   }
   const expiresAt = count?.expiresAt ?? now + ttlMs
-  // A window starts with its first request, which may be a late one.
+  // A window starts with its first request. If that request is reported late, the window's end moves earlier.
   const startsEarlier = !isBlocked && expiresAt <= now + ttlMs
   return { value, expiresAt: startsEarlier ? Math.min(expiresAt, now + leftMs) : expiresAt, isBlocked }
 }
@@ -109,7 +109,10 @@ export function readTotal(response: Uint8Array): Total {
   return { isCounted, time: reader.integer('a time'), sum: reader.isAtEnd ? undefined : readSum(reader) }
 }
 
-/** A bounded table of counts. It forgets the lowest ones first, so a flood of new keys does not free a client that is at its limit. */
+/**
+ * A bounded table of counts. It evicts the lowest counts first, so a flood of new keys does not reset a client that is
+ * at its limit.
+ */
 export class RecentCounts<C extends Count = Count> {
   readonly #maxBytes: () => number
   readonly #counts = new Map<string, C>()

@@ -6,40 +6,51 @@ import type { MapService } from './map-service.ts'
 import { shardOf } from './protocol/shards.ts'
 import { COUNTS, isLazy, OPERATIONS, type Operation, plain, readTtl } from './wire.ts'
 
-/** How often a process sends the differences for which no request has waited, in milliseconds. */
+/** How often a process reports the requests that it has counted locally to their owners, in milliseconds. */
 const SYNC_MS = 250
-/** How a process asks a key's backup for the count from which it continues. */
+/** The options for reading a count from a backup while the owner is slow. Local counting continues from that value. */
 const ASK_BACKUP: CallOptions = { timeoutMs: 25, isUnordered: true }
-/** A backup may lack the counts of this many milliseconds before its owner fell silent. */
+/** How far a backup's counts may lag behind the owner's, in milliseconds. */
 const BACKUP_LAG_MS = 200
 
 /** How long a limiter's operations wait, in milliseconds. */
 export interface CountLimits {
-  /** For a silent owner, before this node answers from its own table. With 0, no request waits. */
+  /** How long a request waits for a silent owner before this node counts it locally. With 0, no request waits. */
   readonly silenceMs: number
-  /** For `set` and `reset`, which are ordinary writes. */
+  /** The timeout of `set` and `reset`, which are ordinary writes. */
   readonly writeMs: number | undefined
 }
 
 /** The requests of a key that this node has answered from its own table, and that the owner has not confirmed. */
 interface Difference {
-  /** The sum of those that have not been sent, and the ring's clock at the first of them. */
+  /** `unsent` sums up the requests not yet sent to the owner. `since` is the ring's clock at the first of them. */
   unsent: Operation | undefined
   since: number
-  /** The number of operations that must end before those are sent. */
+  /** The number of operations that must end before `unsent` is sent. */
   awaited: number
-  /** Set while the owner is slow. Resolves when the backup has been asked, with whether this node's count is then current. */
+  /**
+   * Set while the owner is slow. Resolves when the backup has been asked, with whether this node's count is then
+   * current.
+   */
   recovery: Promise<boolean> | undefined
-  /** Whether they have caused a penalty, from a count that was current. */
+  /** Whether the locally counted requests have triggered a penalty while this node's count was up to date. */
   hasBlocked: boolean
-  /** Whether the rest is sent at once: after a penalty, and after a slow owner, so that the next request finds an exact total. */
+  /**
+   * Whether `unsent` is sent without waiting for the periodic sync, so that the next request finds an exact total. It
+   * is set after a penalty, and when the owner has been slow.
+   */
   isUrgent: boolean
 }
 
 /**
- * The counters of the rate limiters. A request waits for the owner's total for at most `silenceMs`. After that, this process
- * answers from its own table, and later sends the difference, whose reply brings the table up to date. A difference names its
- * window by two times on the ring's clock, and the owner drops it if that window has ended or has been reset.
+ * The counters of the rate limiters.
+ *
+ * A request waits for a silent owner for at most `silenceMs`. After that, this process counts the request in its own
+ * table. It later sends the owner a difference: the sum of the requests that it has counted locally. The owner replies
+ * with the total, which updates the table.
+ *
+ * A difference identifies its window by two times on the ring's clock. The owner drops the difference if that window
+ * has ended or has been reset.
  */
 export class Counters {
   readonly #holder: Holder
@@ -185,7 +196,7 @@ export class Counters {
       .then(() => this.#release(key, difference))
   }
 
-  /** Takes over the owner's total, adds the requests that it cannot have yet, and returns the result. */
+  /** Stores the owner's total in the local table, plus the requests not yet sent to the owner. Returns the result. */
   #learn(key: string, sum: Sum | undefined): Sum | undefined {
     const { unsent, recovery } = this.#differences.get(key) ?? {}
     if (recovery !== undefined) return sum
@@ -223,7 +234,10 @@ export class Counters {
     return total
   }
 
-  /** When all members stop at once, the last counts are lost as in a crash. */
+  /**
+   * Warns that counts have not reached their owner. It is silent if the map is closed or has no owners left, because
+   * losing the last counts is expected when all members stop.
+   */
   #warn(error: unknown): void {
     if (this.#holder.isClosed || (error as HearsayError).code === 'ERR_EMPTY_RING') return
     this.#holder.context.warn('ERR_TIMEOUT', `some counts have not reached their owner: ${errorMessage(error)}`)

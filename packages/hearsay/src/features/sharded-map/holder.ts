@@ -15,7 +15,7 @@ import type { ReplicationLayer } from './protocol/replication-layer.ts'
 import { type Dot, Entry } from './protocol/shard-copy.ts'
 
 const MAX_TOMBSTONES = 100_000
-/** Tombstones do not count toward `maxBytes`, which allows one of them for this many bytes. */
+/** A map may keep one tombstone for every this many bytes of `maxBytes`. Tombstones do not use up `maxBytes`. */
 const BYTES_PER_TOMBSTONE = 1024
 /** The most keys that a report lists for the copies that a leaving member could not hand over. */
 const MAX_REPORTED_KEYS = 10_000
@@ -43,24 +43,26 @@ export interface HolderOptions {
   onStop(): void
 }
 
-/** This node as a holder of one map's shards. It connects the replication protocol to the map's ring, and to the node. */
+/**
+ * This node as a holder of one map's shards. It connects the replication protocol to the map's ring, and to the node.
+ */
 export class Holder extends BaseRing<ShardedMapEvents> {
   readonly shards: ReplicatedShards
   readonly options: HolderOptions
-  /** What the map is used for, as far as this node has seen. It may have no store of its own. */
+  /** What the map is used for. A node without a store of its own learns this from the operations that it serves. */
   purpose: 'sessions' | 'cache' | undefined
-  /** Returns the work that must end before the only member gives its keys up, if there is any. */
+  /** Called before a map's only member gives up its keys. Returns a promise if pending work must finish first. */
   beforeHandOver: ((limits: WaitOptions) => Promise<void> | undefined) | undefined
   readonly #replication: Replication
   readonly #openedAt: number
-  /** The members for which tombstones are kept, by name. One timer runs while there are any. */
+  /** The failed members, by name. While there are any, deletions leave tombstones, and a timer reviews the list. */
   readonly #failed = new Map<string, { readonly instance: number; hasExited: boolean }>()
   /** Settles when this node has opened its copy on the disk. Until then, it owns no keys. */
   readonly #opening: Promise<void> | undefined
   #disk: 'none' | 'opening' | 'open' | HearsayError = 'none'
   /** The ids of the members whose absence has been reported. */
   #away: ReadonlySet<number> = new Set()
-  /** The last harm that a lack of room has done. */
+  /** The latest finding about the map being full, such as a refused write, and when it occurred. */
   #full: (Finding & { readonly at: number }) | undefined
   #losses = 0
   #isOnProbation = true
@@ -115,7 +117,10 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     return new HearsayError('ERR_UNAVAILABLE', `${problem} (${this.#listAwaited()}): ${AWAITED_ADVICE}`)
   }
 
-  /** Call it after deleting all keys. @throws {HearsayError} `ERR_UNAVAILABLE` if a missing member may bring some back. */
+  /**
+   * Call it after deleting all keys.
+   * @throws {HearsayError} `ERR_UNAVAILABLE` if a missing member may bring some back.
+   */
   assertComplete(): void {
     if (this.shards.awaited.length === 0) return
     throw new HearsayError('ERR_UNAVAILABLE', `${this.#describeAwaited()}, so those remain: ${AWAITED_ADVICE}`)
@@ -132,7 +137,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     else this.#scheduleProgress()
   }
 
-  /** Reports the harm that a lack of room has done. */
+  /** Reports a consequence of the map being full, as a finding and as a warning. */
   onFull(problem: string, advice: string = FULL_ADVICE): void {
     const { settings, host, warn } = this.context
     this.#full = { code: 'ERR_STORE_FULL', message: `${settings.subject} ${problem}`, advice, at: host.elapsed() }
@@ -156,7 +161,10 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     super.onProgress()
   }
 
-  /** Keys on a disk need no other member. They are reported only if one is waiting for them. */
+  /**
+   * Reports the keys that this node could not hand over. Keys that are safe on the disk are left out if there was no
+   * other member to take them.
+   */
   override conclude(keys: readonly string[]): UnconfirmedState[] {
     const state = {
       ...this.reportKeys(keys, keys.length < MAX_REPORTED_KEYS ? '' : ' or more'),
@@ -255,8 +263,9 @@ export class Holder extends BaseRing<ShardedMapEvents> {
   }
 
   /**
-   * A new member takes copies only once it has lasted long enough to get its vote, unless it is the only owner. The others wait
-   * for the lease of a holder that has crashed, so a crash loop would otherwise stop all writes.
+   * Returns whether this node must become a voter before it takes copies. When a holder crashes, the other members wait
+   * for its lease to expire, so a new member in a crash loop could stop all writes. A node need not wait if the map has
+   * no other owner.
    */
   #mustWaitForVote(): boolean {
     const { isConfirmed, placement } = this.context.ownership
@@ -273,7 +282,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     })
   }
 
-  /** A cache is meant to evict what has been read, but a session store then logs a user out. */
+  /** Reports the eviction of a session in use, which logs a user out. In a cache, such an eviction is normal. */
   #onEvicted(): void {
     const advice = 'raise maxBytes or the heap, add members, shorten maxAge, or limit how often a client can log in'
     if (this.purpose === 'sessions')
@@ -288,7 +297,10 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     return `${this.context.settings.subject} has keys whose only copies are on failed members: ${this.#listAwaited()}`
   }
 
-  /** The process of a member with a disk may end, but only an operator can say that the disk will not return. */
+  /**
+   * Checks whether the awaited members are gone for good. A member without a disk is gone once its process has exited.
+   * A member with a disk is gone only once an operator has pruned it.
+   */
   #onAwaiting(): void {
     const { run, host } = this.context
     for (const { name, instance, id, hasDisk } of this.shards.awaited) {
@@ -298,7 +310,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     }
   }
 
-  /** Warns once a view has gone on without some keys. */
+  /** Warns when the map starts serving without the keys that are only on missing members' disks. */
   #reportAway(): void {
     const { awaited, restoredIn } = this.shards
     if (this.requiresQuorum || restoredIn === undefined) return
@@ -312,7 +324,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
 
   #onLoss(members: readonly string[]): void {
     const { ownership, warn } = this.context
-    // When all members stop, each reports the keys that it has.
+    // When all members stop, no loss is reported here. Each member reports its own keys as it leaves.
     if (this.phase !== 'open' && ownership.placement.candidates.length === 0) return
     const cause = this.requiresQuorum ? 'are gone' : 'are gone or unreachable'
     this.#losses++
@@ -330,7 +342,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     const member = node.member(name)
     const peer = membership.peerOf(name)
     const isReplaced = member !== undefined && Number.parseInt(member.instance ?? '', 16) !== instance
-    // Behind a partition, this node may know only a predecessor of the instance.
+    // A different instance does not prove a restart. After a partition, the listed instance may be the older one.
     if (isReplaced && member.status !== 'alive' && !ownership.hasSeenGo(instance)) return
     if (isReplaced || membership.serf.layer.hasLeft(name)) host.defer(onExited)
     else if (peer !== undefined && membership.isSameHost(membership.self, peer))

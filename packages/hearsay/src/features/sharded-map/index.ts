@@ -27,10 +27,15 @@ export type { OpenShardedMap } from './sharded-map.ts'
 export * from './stores.ts'
 export { CONDITIONS, GENERATION_MARK, MAX_TTL_MS, OPERATIONS, type Operation } from './wire.ts'
 
-/** The maps without `maxBytes` divide this share of the heap. It leaves room for a failover, and for the application. */
+/**
+ * The maps without `maxBytes` divide this share of the heap. It leaves room for a failover, and for the application.
+ */
 const HEAP_SHARE = 1 / 5
 const MAX_DEFAULT_BYTES = 512 * 1024 * 1024
-/** Failovers can take a map beyond `maxBytes`, but only a faulty member takes it beyond this multiple of that, or of the default. */
+/**
+ * A node rejects replicated entries above this multiple of `maxBytes`, or of the default if that is larger. A failover
+ * can exceed `maxBytes`, but only a faulty member sends this much.
+ */
 const FATAL_MULTIPLE = 4
 const { weight, tags, requireQuorum, codec, signal } = RING_RULES
 const RULES: Rules<ShardedMapOptions> = {
@@ -44,8 +49,8 @@ const RULES: Rules<ShardedMapOptions> = {
 }
 
 /**
- * Adds `node.shardedMap()`: a key-value map for sessions, rate limits and other state with one current value per key. It
- * divides its keys as a ring does, keeps backups of them, and serves the same purpose as Hazelcast's `IMap`.
+ * Adds `node.shardedMap()`: a key-value map for sessions, rate limits and other state with one current value per key.
+ * It divides its keys as a ring does, keeps backups of them, and serves the same purpose as Hazelcast's `IMap`.
  *
  * @example
  * const node = await createNode({ plugins: [shardedMap()] })
@@ -116,7 +121,8 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
         const format = resolveCodec(options.codec ?? 'structured')
         const settings = baseSettings('sharded map', name, options)
         const { dataDir } = context.settings
-        // The voters of a quorum have no disk, so they could not say which stored copy is current.
+        // A map with `requireQuorum` is never stored. Its voters keep their records only in memory, so after a restart
+        // they could not say which stored copy is current.
         const directory =
           dataDir === undefined || settings.requireQuorum || settings.weight === 0
             ? undefined

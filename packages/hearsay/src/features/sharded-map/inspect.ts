@@ -31,7 +31,8 @@ export function holdersOf({ participants }: RingDescription, key: string): strin
  *
  * @param ring - The map's ring, from `describeRings()`.
  * @returns `undefined` if the key is absent. `ttlMs` is `Infinity` if it does not expire.
- * @throws {HearsayError} `ERR_BAD_OPTION` if the ring is not a map's; `ERR_UNAVAILABLE`; the errors of `node.request()`.
+ * @throws {HearsayError} `ERR_BAD_OPTION` if the ring is not a map's; `ERR_UNAVAILABLE`; the errors of
+ *   `node.request()`.
  * @example
  * const node = await createNode({ plugins: [shardedMap()] })
  * await node.shardedMap('plans').set('asha', 'team')

@@ -18,8 +18,9 @@ const CHECK_MS = 5000
 const PAGES_PER_TURN = 64
 
 /**
- * The copies of one map in the node's data directory. Each process has one open as its own, and opens the idle ones when
- * the protocol needs them. A copy is never removed, because another process may be about to open it.
+ * The stored copies of one map in the node's data directory. Each process opens one copy as its own. It also opens the
+ * copies that no process is using, when the protocol needs their data. A copy is never removed, because another process
+ * may be about to open it.
  */
 export class MapDirectory implements Directory {
   /** A copy that a process outside the view had open at the last search. */
@@ -88,7 +89,7 @@ export class MapDirectory implements Directory {
 
   release(copy: StoredCopy): void {
     const step = async (): Promise<void> => this.#open.get(copy)?.storage.clear?.()
-    // A copy that could not be emptied is obsolete.
+    // A failure to empty the copy is harmless, because its content is recognized as obsolete when it is next loaded.
     void this.#enqueue(() => step().finally(() => this.#close(copy))).catch(() => {})
   }
 
@@ -99,7 +100,7 @@ export class MapDirectory implements Directory {
     return this.#enqueue(() => Promise.allSettled([...this.#open.keys()].map((copy) => this.#close(copy))))
   }
 
-  /** Writes to a removed file still succeed, so nothing else would notice. */
+  /** Checks periodically that the copy's file still exists. Writes to a removed file succeed, so they do not tell. */
   #watch(path: string, id = this.#context.host.files.statSync(path)?.id): void {
     const { host, warn } = this.#context
     const subject = this.#subject

@@ -33,7 +33,7 @@ import {
 /** A page ends with the shard in which it reaches this number of keys. */
 const PAGE_KEYS = 1000
 const SHARDS_PER_TURN = 1024
-/** A longer value is not a number, and is not decoded to find that out. */
+/** A value longer than this is assumed not to be a number, which saves decoding it. */
 const MAX_NUMBER_BYTES = 1024
 const NO = Uint8Array.of(0)
 const YES = Uint8Array.of(1)
@@ -53,7 +53,9 @@ export class MapService {
   readonly #shards: ReplicatedShards
   readonly #valueName: string
   readonly #countEviction: CountEviction
-  /** When counts were lately set or reset, on the ring's clock. Requests that were answered before then no longer count. */
+  /**
+   * When counts were lately set or reset, on the ring's clock. Requests that were answered before then no longer count.
+   */
   readonly #replacements: RecentCounts<Count & { readonly time: number }>
 
   constructor(holder: Holder, codec: Codec<unknown>) {
@@ -83,7 +85,10 @@ export class MapService {
     return this.needsOwner(id, key, operation) ? undefined : this.#read(id, key, operation)
   }
 
-  /** Returns whether a read is a session's first. The owner should serve that, or it could evict the session just afterward. */
+  /**
+   * Returns whether a read should go to the owner instead of this backup. That holds for a session's first read.
+   * Otherwise the owner could evict the session as unused before it hears of the read.
+   */
   needsOwner(id: number, key: string, { type }: Operation): boolean {
     const { purpose, context } = this.#holder
     if (type !== OPERATIONS.use || purpose !== 'sessions') return false
@@ -114,7 +119,7 @@ export class MapService {
     throw badOption(`cannot increment a key of ${this.subject}, because its value is not a number`)
   }
 
-  /** Serves a request. Unless it returns the reply, it passes the reply to `later`. */
+  /** Serves a request. Returns the reply if it is ready at once, and otherwise passes it to `later`. */
   serve(
     key: string,
     batch: Batch,
@@ -219,7 +224,7 @@ export class MapService {
       }
     }
     const response = writer.toBytes()
-    // The first attempt of a retried write may still be on its way, and must find a result even if nothing changes.
+    // A retry records its result even if it changes nothing. The first attempt may still arrive, and must not run.
     if (entry === stored && last === undefined && !isRetry) return response
     const { view, writer: author, version } = last ?? first
     const entries = entry === stored ? [] : [[key, entry] as const]
@@ -259,7 +264,7 @@ export class MapService {
     const { ownership, run } = this.#holder.context
     const shards = this.#shards
     const { restoredIn, lazy } = shards
-    // Those writes have been answered, so the scan must see them.
+    // Wait for the pending lazy writes. Their callers already have a response, so the scan must include them.
     if (lazy.length > 0) await Promise.all(lazy.map((shard) => new Promise((resolve) => shard.afterPending(resolve))))
     if (restoredIn === undefined || shards.restoredIn !== restoredIn || !ownership.isReady || !ownership.isInTerm)
       return NOTHING
@@ -350,12 +355,14 @@ export class MapService {
       return { response: YES, entry: new Entry(dot, current.value, now + ttlMs, current.use, now) }
     }
     if (type === OPERATIONS.destroy || (type === OPERATIONS.revoke && this.#holder.purpose === 'sessions')) {
-      // Only the other side of a partition can have a session that is absent here, and its TTL is unknown.
+      // A session that is absent here may exist on the other side of a partition. Its TTL is unknown, so the tombstone
+      // lasts for the TTL that the store has passed.
       const isUnknown = current === undefined && type === OPERATIONS.destroy && this.#shards.mayBeSplit
       const expiresAt = Math.max(current?.expiresAt ?? 0, now + MIN_TOMBSTONE_MS, isUnknown ? now + ttlMs : 0)
       return stored?.isFinal === true ? { response: NO } : { response: existed, entry: new Entry(dot, null, expiresAt) }
     }
-    // A store deletes only sessions that have expired. A tombstone would undo their renewal on the other side of a partition.
+    // A session store uses a conditional delete only for an expired session. That leaves no tombstone, because the
+    // other side of a partition may have renewed the session.
     if (this.#holder.purpose === 'sessions' && operation.condition === current?.version)
       return { response: YES, entry: undefined }
     const entry = stored?.isFinal === true ? undefined : this.#holder.tombstone(dot) // the other side may have the key
@@ -413,7 +420,10 @@ export class MapService {
   }
 }
 
-/** Ends a session that has different generations on the two sides of a partition, because one of them has been replaced. */
+/**
+ * Merges the two values of a session after a partition. If their generations differ, one side has regenerated the
+ * session, and the result ends it. Otherwise returns undefined, so that the later write wins.
+ */
 export function mergeSessions(codec: Codec<unknown>, ...values: Uint8Array[]): Uint8Array | undefined {
   try {
     const [ours, theirs] = values.map((value) => {

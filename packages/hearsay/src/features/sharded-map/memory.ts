@@ -5,14 +5,14 @@ import { type Entry, MAX_COPIED_BYTES, MAX_SHARD_BYTES, sizeOf, USES, withIndex 
 
 /** The most that waits to be sent to one backup, in bytes. */
 const MAX_BACKLOG = 512 * 1024 * 1024
-/** However small a map that evicts is, its writes that wait for a backup may have this many bytes. */
+/** Pending writes of evictable entries are limited to `maxBytes`, or to this many bytes if that is more. */
 const MIN_PENDING_BYTES = 16 * 1024 * 1024
-/** A crowded shard is cut back to this share of its limit, so that its entries are rarely sorted. */
+/** Eviction shrinks a full shard to this fraction of its limit, so that not every write has to sort its entries. */
 const CROWDED_SHARE = 7 / 8
 
 /**
- * Returns the error for a write that has no room: `ERR_TOO_LARGE`, `ERR_STORE_FULL` or `ERR_BUSY`. An entry that can be evicted
- * needs no room, because the holders make that afterward.
+ * Returns an error if a write does not fit: `ERR_TOO_LARGE`, `ERR_STORE_FULL` or `ERR_BUSY`. An evictable entry is
+ * accepted even in a full map, because the holders evict other entries afterward.
  */
 export function checkRoom(
   holder: Holder,
@@ -39,7 +39,7 @@ export function checkRoom(
   return new HearsayError('ERR_STORE_FULL', `${subject} has reached maxBytes on ${full.name}: ${FULL_ADVICE}`)
 }
 
-/** Returns the keys to evict from a shard that a client has crowded, before `key` gets a value of some length. */
+/** Returns the keys to evict so that a shard stays within its size limit when `key` gets a value of `length` bytes. */
 export function crowdedKeys(shard: LocalShard, key: string, length: number): string[] {
   let bytes = shard.bytes + sizeOf(key, { isTombstone: false, length }) - sizeOf(key, shard.get(key))
   if (bytes <= MAX_SHARD_BYTES) return []

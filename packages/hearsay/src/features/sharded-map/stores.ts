@@ -20,7 +20,7 @@ import { COUNTS, MAX_TTL_MS, OPERATIONS, type Penalty } from './wire.ts'
 
 /** The rule for a store's option `timeoutMs`. */
 export const STORE_TIMEOUT: Rule = numbers(1, MAX_TIMEOUT_MS)
-/** Starts the key that stands for one which does not fit in a map. */
+/** The prefix of a hashed key. A key is replaced by its hash if it does not fit in a map. */
 export const HASHED = 'sha256:'
 
 /** A prefix and a key of these lengths, in UTF-16 code units, always fit in a map's key together. */
@@ -36,25 +36,31 @@ export interface LimiterOptions {
   /** Separates this limiter's counts from those of other limiters on the same map. */
   readonly prefix?: string | undefined
   /**
-   * How long a request waits for a key's owner that does not answer, in milliseconds, before this process counts by itself.
-   * While a deploy moves the key, it waits for up to a second, and in a process that has just started for up to 8. Default: 150.
+   * How long a request waits for a key's owner that does not answer, in milliseconds. After that, this process counts
+   * the request locally. Default: 150.
    *
-   * With 0, no request waits. Each process then sends its counts every 250 ms, so a client can exceed its limit by what it sends
-   * to the other processes before they hear of its total. Use that for a general limit, and not for logins. Reading a count
-   * still waits for its owner.
+   * A request can wait longer in two cases: up to a second while a deploy moves the key, and up to 8 seconds in a
+   * process that has just started.
    *
-   * Setting and deleting a count always wait for the key's holders. They fail after this time or a second, whichever is longer.
-   * With 0 or by default, they fail after 30 seconds.
+   * With 0, no request waits, and each process sends its counts every 250 ms. A client can then exceed its limit until
+   * all processes have learned its total. Use 0 for a general limit, and not for logins. Reading a count still waits
+   * for its owner.
+   *
+   * Setting and deleting a count always wait for the key's holders. They fail after `timeoutMs` or a second, whichever
+   * is longer. If `timeoutMs` is 0 or not set, they fail after 30 seconds.
    */
   readonly timeoutMs?: number | undefined
 }
 
-/** A sharded map, or a promise of one. With a promise, an application can build its middleware before its node has started. */
+/**
+ * A sharded map, or a promise of one. With a promise, an application can build its middleware before its node has
+ * started.
+ */
 export type ShardedMapSource = ShardedMap | PromiseLike<ShardedMap>
 
 type StoreKind = 'rate limiter' | 'session store' | 'Keyv store that evicts' | 'Keyv store that keeps its keys'
 
-/** A store's map, which may still be on its way. */
+/** A store's map, which may have been given as a promise that has not resolved yet. */
 export class StoreMap {
   /** Undefined until the promise has resolved. */
   current: OpenShardedMap<unknown> | undefined
@@ -110,7 +116,10 @@ function reserve(map: ShardedMap, kind: StoreKind): OpenShardedMap<unknown> {
   return map as OpenShardedMap<unknown>
 }
 
-/** Returns a key that fits in a map. A client may have chosen any string, so different ones never give the same key. */
+/**
+ * Turns any string into a valid key, by hashing it if necessary. Clients can choose the strings, so two different
+ * strings must never give the same key.
+ */
 export function fitKey(key: string): string {
   return key.length > MAX_LENGTH.key || key.startsWith(HASHED) || hasLoneSurrogate(key) ? hashOf(key) : key
 }
@@ -168,7 +177,7 @@ export class Limiter {
     return this.#run(key, COUNTS.add, amount, windowMs, penalty) as Promise<Sum>
   }
 
-  /** Takes one request back. The count stays at 0, and a window that has ended does not start again. */
+  /** Takes one request back. The count never drops below 0, and a window that has ended does not start again. */
   refund(key: unknown): Promise<Sum | undefined> {
     return this.#run(key, COUNTS.refund, -1)
   }
@@ -198,7 +207,7 @@ export class Limiter {
     })
   }
 
-  /** A key generator may return a user's number, or any string that a client has sent. */
+  /** Runs a `count` operation. The key can have any type, because it comes from the application's key generator. */
   #run(key: unknown, condition: number, argument = 0, windowMs = Infinity, given?: Penalty): Promise<Sum | undefined> {
     const text = String(key)
     const ttlMs = toTtl(windowMs)

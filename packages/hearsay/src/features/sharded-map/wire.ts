@@ -11,7 +11,7 @@ export const KEY_METHOD = 'hearsay.map.key'
 export const MAX_TTL_MS = 1e13
 /** The least time for which a destroyed session leaves a tombstone. */
 export const MIN_TOMBSTONE_MS = 3_600_000
-/** Starts a session that has been regenerated under its id. The generation follows, and then the JSON. */
+/** The prefix of a stored session that was regenerated under the same id. The generation and the JSON follow. */
 export const GENERATION_MARK = 'hearsay:generation:'
 
 /** The operations on one key. Those that are not methods of a map are described in README.md. */
@@ -35,11 +35,12 @@ export const OPERATIONS = {
 export const SCANS = { keys: 0, size: 1, clear: 2 } as const
 /** The conditions of a write. A higher number is a version. */
 export const CONDITIONS = { always: 0, absent: 1, present: 2, notDestroyed: 3 } as const
-/** What `count` does with its amount. It has one of these in place of a condition. */
+/** The kinds of `count` operation. The kind is sent in the operation's `condition` field. */
 export const COUNTS = { read: 0, add: 1, refund: 2, block: 3, set: 4, reset: 5 } as const
 /**
- * The results of a request. After `retry` it has not run, and after `interrupted` it may have. Both are sent again. After
- * `superseded`, the owner has seen a higher sequence number in its slot.
+ * The statuses of a reply. `retry` means that the request has not run, and `interrupted` that it may have run. The
+ * client resends the request in both cases. `superseded` means that the owner has seen a higher sequence number in the
+ * request's slot.
  */
 export const STATUSES = { served: 0, retry: 1, interrupted: 2, failed: 3, superseded: 4 } as const
 
@@ -81,7 +82,10 @@ export interface Operation {
   readonly prefix?: string | undefined
   /** For `save` and `renew`: whether the client is known to return its cookies. `renew` then records only that. */
   readonly isUsed?: boolean | undefined
-  /** For `save` with `notDestroyed`: the ring's clock when the session was created, if its client may have logged out since. */
+  /**
+   * For `save` with `notDestroyed`: the ring's clock when the session was created, if its client may have logged out
+   * since.
+   */
   readonly createdAt?: number | undefined
   /** For `count`. */
   readonly penalty?: Penalty | undefined
@@ -204,7 +208,10 @@ export function failure(error: Error): Reply {
   return { status: STATUSES.failed, body: writer.toBytes() }
 }
 
-/** Reads the outcomes of the first operations, at least one. The owner has not run the others. @throws {DecodeError} */
+/**
+ * Reads the outcomes of a request's operations. There is at least one. Operations without an outcome have not run.
+ * @throws {DecodeError}
+ */
 export function readOutcomes({ status, body }: Reply, { sequence, operations }: Batch): (Uint8Array | Error)[] {
   if (sequence === 0 && status === STATUSES.served) return [body]
   const from = new ByteReader(body)
@@ -225,7 +232,10 @@ export function writeTtl(into: ByteWriter, ttlMs: number): void {
   into.integer(ttlMs === Number.POSITIVE_INFINITY ? 0 : roundTtl(ttlMs))
 }
 
-/** Rounds up, but not the error of `now + ttlMs - now`, which would add a second to a `Retry-After`. */
+/**
+ * Rounds a TTL up to whole milliseconds. It ignores the floating-point error of `now + ttlMs - now`, which would
+ * otherwise add a second to a `Retry-After` header.
+ */
 export function roundTtl(ttlMs: number): number {
   return Math.max(1, Math.ceil(ttlMs - 0.01))
 }

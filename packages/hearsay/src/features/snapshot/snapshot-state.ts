@@ -20,9 +20,9 @@ export class SnapshotState {
   hasLeft = false
   /** The voters of the `partition` option. Their line is a comment to Serf. */
   voters: SavedVoters | undefined
-  /** An operator's quarantines and exemptions. Their line is a comment, and outlasts a leave. */
+  /** An operator's quarantines and exemptions. They are saved as a comment line, and are kept after a leave. */
   quarantines: SavedQuarantines | undefined
-  /** The seeds through which the node has found the members, separated by tabs. Their line is a comment too. */
+  /** The seeds through which the node found the members, separated by tabs. They are saved as a comment line. */
   seeds: string | undefined
   readonly #rejoins: boolean
 

@@ -131,7 +131,10 @@ export class Snapshot {
     this.#context.hook('close', () => this.#file?.close())
   }
 
-  /** With other seeds, the node may have been moved to another cluster. Its former members would then merge the two. */
+  /**
+   * Restores the former members, unless the node's seeds have been replaced. The node may then belong to another
+   * cluster, and contacting its former members would merge the two clusters.
+   */
   #restoreMembers(): void {
     const { node, membership, clusterId, joined } = this.#context
     const { alive, seeds: before } = this.#state

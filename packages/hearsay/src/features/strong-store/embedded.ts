@@ -70,7 +70,7 @@ type Request =
 type Response = { readonly result: unknown } | { readonly code: HearsayErrorCode; readonly message: string }
 
 const MAX_REQUEST = { values: 8192, objects: 8192, names: 64 }
-/** An entry has six values, of which two are objects. */
+/** The limits for decoding a response. Each entry counts as six values, of which two are objects. */
 const MAX_RESPONSE = { values: 1_048_576, objects: 350_000, names: 64 }
 const isText = textUpTo(4096)
 const isEntry = objectOf({
@@ -147,7 +147,7 @@ function serve(context: Context, requests: RpcApi, path: string | undefined, max
   context.hook('start', async () => {
     const starting = disk.attempt('the embedded store', path ?? '', start)
     if (path === undefined || !awaitsCluster(context, path)) return starting
-    // The node joins only after its hooks.
+    // The hook must not wait here: the store is waiting for the node to join, and the node joins only after its hooks.
     starting.catch(({ code, message }: HearsayError) => node.isClosed || context.warn({ code, message }))
   })
   context.hook('leave', () => engine?.stop(`${node.name} is leaving the cluster`))

@@ -89,7 +89,7 @@ export class TopicRegistry implements TopicHost {
     mounted.on('drop', ({ code }) => context.countDrop(code))
     mounted.on('progress', () => this.#waiters.notify())
     mounted.on('member-joined', () => this.#waiters.notify())
-    // The others may have declared this node failed, although it has seen none of them go and return.
+    // A refutation shows that other members may have declared this node failed, so it may have missed departures.
     context.membership.swim.on('self-refuted', () => context.run(() => this.#layer.subscriber.publishers.catchUp()))
     this.#state = new DrainState(context, (drain) => this.#drain(drain))
     context.hook('start', () => void context.joined.then(() => this.#waiters.notify()))

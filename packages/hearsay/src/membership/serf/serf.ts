@@ -223,7 +223,7 @@ export class Serf implements Layer<SerfMessage> {
     this.#membership.broadcast(intent, LANES.intents, onSent)
   }
 
-  /** Lists a member as failed that this node knows only from before its restart, and starts to reconnect to it. */
+  /** Lists a member from before this node's restart as failed, and starts to reconnect to it. */
   addFailed(node: string, peer: PeerId): void {
     if (this.#members.get(node) !== undefined || this.hasLeft(node) || this.#membership.find(node) !== undefined) return
     const view: MemberView = {

@@ -181,8 +181,8 @@ export class Gossiper {
   }
 
   /**
-   * Another cluster's node may have taken a dead member's address. hearsay nodes therefore send there only the verdict,
-   * which is all that the member needs to refute it.
+   * Sends gossip to a member. A hearsay node sends a dead member only the message that declares it dead, which is
+   * enough for a refutation. Other gossip could reach a node of another cluster that has taken over the address.
    */
   #send(row: Row, parts: readonly Message[]): void {
     const { env, table, transports, toleranceMs } = this.#context

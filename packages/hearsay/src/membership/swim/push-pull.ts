@@ -25,7 +25,7 @@ const CATCH_UP_INTERVAL_MS = 1000
 /** Returns the application's part of a push-pull. */
 export type StateProvider = (join: boolean) => Message | undefined
 
-/** Supplies and receives hearsay's fields in the header of a push-pull, by which starting nodes decide. */
+/** Supplies and receives hearsay's fields in a push-pull header. Starting nodes use them to find their cluster. */
 export interface StartupExchange {
   readonly instance: number
   header(): Pick<StartupHeader, 'waiting' | 'clusterId'>
@@ -126,7 +126,8 @@ export class PushPullExchange {
   }
 
   onReply(from: PeerId, theirs: PushPullReply): void {
-    // Only this node writes its instance as the responder. An echo returns the request.
+    // Detect a reply that is not from a peer. An echo server returns the request, which has `requester` set. A reply
+    // from this node itself has this node's instance as `responder`.
     const isEcho = theirs.requester !== undefined
     if (isEcho || (this.startup !== undefined && theirs.responder === this.startup.instance)) {
       if (!theirs.join) this.#endPull(from)

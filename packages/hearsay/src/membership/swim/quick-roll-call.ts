@@ -4,7 +4,10 @@ import type { Row } from './members.ts'
 import { type IndirectPing, type StreamPing, SWIM_TAGS } from './messages.ts'
 import type { StateRules } from './rules.ts'
 
-/** Up to this size, one machine can have so many of the members that too few remain to confirm a suspicion. */
+/**
+ * The largest cluster that uses roll calls. In such a cluster, the loss of one machine can leave too few members to
+ * confirm a suspicion.
+ */
 export const MAX_SMALL_CLUSTER = 16
 
 /** A member that has not answered yet. */
@@ -16,9 +19,11 @@ interface Absentee {
 }
 
 /**
- * Detects a silent machine in a small cluster, where the members that should confirm a suspicion may be silent too. At each new
- * suspicion, this node pings all members. It keeps pinging the silent ones, directly and through those that have answered, and
- * declares them dead after the pause tolerance. If nobody answers, it gossips no verdict, because it may itself be cut off (see docs/decisions/0025).
+ * Detects a silent machine in a small cluster, where the members that should confirm a suspicion may be silent too.
+ *
+ * At each new suspicion, this node pings all members. It keeps pinging the silent members, both directly and through
+ * the members that have answered. After the pause tolerance, it declares the silent members dead. If no member answers,
+ * this node gossips no verdict, because it may itself be cut off (see docs/decisions/0025).
  */
 export class QuickRollCall {
   readonly #context: SwimContext
@@ -56,7 +61,7 @@ export class QuickRollCall {
 
   onTimer(): void {
     const { env, table, options, toleranceMs, leaving, live, node: from } = this.#context
-    // The observers can judge a single suspect.
+    // If only one member is silent, the roll call ends. Enough members remain to confirm the suspicion as usual.
     const isSingle = ++this.#rounds === 2 && this.#absent.size === 1 && live >= 4 && table.alive < table.live
     if (isSingle || leaving || toleranceMs === 0) this.#absent.clear()
     for (const [peer, absentee] of [...this.#absent]) {
@@ -66,7 +71,8 @@ export class QuickRollCall {
       const isSame = table.isLiveUpTo(row, incarnation) && table.peer(row) === peer
       if (!isSame || lastCallMs >= toleranceMs) this.#absent.delete(peer)
       else this.#call(row, absentee)
-      // The accusation lets a member refute that only gossip reaches.
+      // A silent member is suspected before it is declared dead. If gossip still reaches it, it can refute the
+      // suspicion.
       if (isSame && lastCallMs >= toleranceMs)
         this.#rules.onDead({ tag: SWIM_TAGS.dead, incarnation, node, from }, row, table.alive > 1)
       else if (isSame && calls >= 2 && table.isAlive(row))

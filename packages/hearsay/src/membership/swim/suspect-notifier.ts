@@ -66,7 +66,7 @@ export class SuspectNotifier {
     env.send(peer, suspect, 'connection')
   }
 
-  /** A suspect that answers over TCP may not have got the datagram with its suspicion. */
+  /** Repeats a suspicion over TCP when the suspect answers there. The suspect may not be receiving datagrams. */
   onStreamAck(from: PeerId): void {
     const { table } = this.#context
     const row = table.alive === table.live ? NO_ROW : table.findPeer(from)

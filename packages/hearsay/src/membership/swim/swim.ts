@@ -156,7 +156,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
       this.#gossip,
       (suspect, silentSince) => {
         this.#rules.accuse(suspect, silentSince)
-        // Gossip could go to silent members first, which would delay the roll calls of the others.
+        // Tell all members directly. Gossip might pick the silent members first, and so delay the others' roll calls.
         if (this.#isSmall) this.#gossip.sendToAll(suspect, MAX_SMALL_CLUSTER)
       },
       () => this.#removeDead(),
@@ -289,7 +289,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     return this.#context.transports.states(peer)
   }
 
-  /** Returns whether a member that is alive, and not suspected, has an address. */
+  /** Returns whether the member at an address is alive and not suspected. */
   isAliveAt(peer: PeerId | undefined): boolean {
     const { table } = this.#context
     const row = peer === undefined ? NO_ROW : table.findPeer(peer)
@@ -591,7 +591,8 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     if (options.notifySuspects && ms >= this.fatalPauseMs) {
       for (const row of this.#context.sample(options.gossipNodes, (other) => table.isLive(other)))
         this.#prober.ping(table.peer(row), table.node(row), () => {})
-      // This node is about to gossip members as alive that may have left meanwhile. Their old messages must not count as answers.
+      // Members may have left during the pause, so a roll call checks them. It starts after a delay, so that messages
+      // that were queued during the pause do not count as answers.
       if (this.#isSmall) this.#context.env.setTimer(options.gossipIntervalMs / 2, TIMER.afterPause, 0)
     }
     if (ms >= options.probeTimeoutMs / 2) adjustHealth(this.#context, 1 + Math.floor(ms / options.probeIntervalMs))

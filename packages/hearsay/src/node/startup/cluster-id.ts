@@ -1,7 +1,7 @@
 import { formatHostPort, parseAddress } from 'hearsay-common'
 import type { Keyring } from '../../transport/keyring.ts'
 
-/** The low part of a cluster id is random. The high part is the second in which the cluster was started. */
+/** The range of a cluster id's low part, which is random. The high part is the second in which the cluster started. */
 const RANDOM_RANGE = 2 ** 20
 /** The most nodes that a node remembers as having waited with it. */
 const MAX_FOUNDERS = 1024
@@ -31,11 +31,12 @@ export interface ClusterIdContext {
 }
 
 /**
- * Identifies a cluster across restarts, like Elasticsearch's cluster UUID. The node that starts a cluster chooses the id,
- * and member lists carry it. When two clusters merge, or data returns from a disk, the oldest id wins. See README.md.
+ * Identifies a cluster across restarts, like Elasticsearch's cluster UUID. The node that starts a cluster chooses the
+ * id, and member lists carry it. When two clusters merge, or data returns from a disk, the oldest id wins. See
+ * README.md.
  */
 export class ClusterId {
-  /** 0 until it is known. */
+  /** The cluster's id, or 0 until it is known. */
   value = 0
   readonly #context: ClusterIdContext
   readonly #listeners = new Set<() => void>()
@@ -55,7 +56,7 @@ export class ClusterId {
     return { id: this.value, label, keys, seeds: seeds(), hasMembers: this.#hasMembers }
   }
 
-  /** Calls `listener` whenever {@link stamp} has changed. Returns a function that ends that. */
+  /** Calls `listener` whenever {@link stamp} has changed. Returns a function that removes the listener. */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener)
     return () => void this.#listeners.delete(listener)
@@ -85,14 +86,20 @@ export class ClusterId {
     this.#emit()
   }
 
-  /** Returns whether none of the node's seeds is `known`. The node itself counts only if it has no other seed. */
+  /**
+   * Returns whether all seeds have been replaced, so that no current seed is in `known`. The node's own address is
+   * ignored, unless it is the only seed.
+   */
   hasOtherSeeds(known: readonly string[]): boolean {
     const { seeds, isSelf } = this.#context
     const others = seeds().every(isSelf) ? seeds() : seeds().filter((seed) => !isSelf(seed))
     return others.length > 0 && known.length > 0 && !others.some((seed) => known.includes(seed))
   }
 
-  /** Returns which setting has been replaced since the node wrote some data. Adding the first key or seed replaces nothing. */
+  /**
+   * Returns which setting has been replaced since the node wrote some data. Adding the first key or seed replaces
+   * nothing.
+   */
   replacedSince(saved: ClusterStamp): 'label' | 'key' | 'seeds' | undefined {
     const { label, keys } = this.stamp
     if (saved.label !== label) return 'label'
@@ -106,8 +113,9 @@ export class ClusterId {
   }
 
   /**
-   * Resolves with whether this node may use some data. After a move, it may do so only in the cluster that has written the data, or
-   * in a new cluster that it starts with the same key and label.
+   * Resolves with whether this node may use the data that has the stamp `saved`. The node always may, unless its label,
+   * keys or seeds have been replaced. It must then be in the cluster that wrote the data. If only the seeds were
+   * replaced, a new cluster that this node has helped to start is accepted too.
    */
   async admits(saved: ClusterStamp): Promise<boolean> {
     if (this.hasMoved(saved)) {

@@ -110,7 +110,7 @@ export class Seeds {
     for (const source of this.sources) source.close?.()
   }
 
-  /** Releases all that wait for the node to join. */
+  /** Resolves `tried` and `ready`, so that no caller keeps waiting for a closed node. */
   close(): void {
     this.#resolve.tried()
     this.#resolve.ready()
@@ -125,8 +125,8 @@ export class Seeds {
   }
 
   /**
-   * Joins the missing seeds one last time before this node leaves. A seed may have started a second cluster, which would be
-   * all that remains. If one answers, the features on both sides get a moment to find each other.
+   * Tries the missing seeds one last time before this node leaves. A seed may have started a second cluster, which
+   * needs this node's state. If a seed answers, waits briefly so that the plugins on both sides find each other.
    */
   lookBeforeLeaving(): Promise<void> | undefined {
     const { swim, settings } = this.#context
@@ -176,7 +176,7 @@ export class Seeds {
       header: () => ({ waiting: distance(), clusterId: clusterId.value }),
       onNameTaken: (holder) => this.#startup?.onNameTaken(this.#describe(holder)),
       onMemberList: (from, { waiting = 0, clusterId: id = 0, requester, responder, members }) => {
-        // A request comes from an arbitrary port.
+        // A request comes from an arbitrary port, so the sender's address is looked up in its member list.
         const sender = requester && members.find(({ meta }) => instanceIn(meta) === requester)
         clusterId.merge(id)
         if (waiting > 0) clusterId.onWaiting(requester ?? responder ?? 0)
@@ -205,7 +205,8 @@ export class Seeds {
     })
     serf.on('reap', ({ member }) => this.#startup?.seeds.forget(member.node, this.#describe(member.peer)))
     swim.layer.onProbedAlone((prober) => this.#joinMember(prober))
-    // A node that has left returns only instead of starting a cluster, and only if it has seeds.
+    // A node that is invited as a seed accepts. A node that is invited as a former member accepts only if it has seeds,
+    // and would otherwise start a cluster.
     swim.layer.onInvited((inviter, isAsSeed) => {
       const isWelcome = isAsSeed || (settings.join.length > 0 && this.#startup?.state === 'candidate')
       if (isWelcome && !isLeaving()) this.#joinMember(inviter)
@@ -236,7 +237,8 @@ export class Seeds {
         }),
       onSeedsTried: () => this.#resolve.tried(),
       onReady: (hasFounded) => {
-        // Only a node's own join overrules what the members have recorded of its predecessor, such as a removal.
+        // Join a member if this node has not done so yet. Only its own join overrides what the members have recorded
+        // about an earlier process with its name, such as a removal.
         const member = this.#hasJoined ? undefined : swim.layer.randomLive()
         if (member !== undefined) this.#joinMember(member)
         if (hasFounded) clusterId.found()
@@ -306,7 +308,7 @@ export class Seeds {
     return lookup
   }
 
-  /** A node that has been a member before receives the user events that it has missed. */
+  /** Joins an address, and reports the outcome. A former member also asks for the user events that it has missed. */
   async #join(address: string, peer: PeerId): Promise<void> {
     const startedAt = this.#host.now()
     const replay = this.former.size > 0 && !this.#hasJoined
@@ -316,7 +318,10 @@ export class Seeds {
     this.#startup?.seeds.onOutcome({ address, status, ...(reason !== undefined && { reason }) }, startedAt)
   }
 
-  /** The address of a former member may now belong to another cluster. A snapshot of Serf may have host names. */
+  /**
+   * Joins a former member, if its member list has this node or a member of the snapshot. The address may belong to
+   * another cluster by now. It is resolved first, because a snapshot written by Serf may have host names.
+   */
   async #rejoin(address: string): Promise<void> {
     const { swim, settings, run } = this.#context
     const { host, port } = parseAddress(address)
@@ -348,8 +353,9 @@ export class Seeds {
   }
 
   /**
-   * Seeds that restart together join only each other, and take the incarnations of their predecessors again. This node would ignore
-   * their gossip, so it shows them the old records, which they then refute.
+   * Exchanges member lists with the members that have restarted. Seeds that restart together join only each other, and
+   * reuse their old incarnation numbers, so this node would ignore their gossip. The exchange shows them their old
+   * records, which they refute with higher numbers.
    */
   #syncRestarted(theirs: readonly MemberView[]): void {
     const { layer } = this.#context.swim
@@ -371,7 +377,7 @@ export class Seeds {
     return this.#host.network.book.describe(peer)
   }
 
-  /** Returns undefined for a name. */
+  /** Returns the peer at an IP address and port, or undefined if the address has a host name. */
   #peerAt(address: string): PeerId | undefined {
     const [, host = '', port] = /^\[?(.*?)\]?:(\d+)$/.exec(address) ?? []
     return this.#host.network.book.internText(host, Number(port))

@@ -66,8 +66,8 @@ interface Exchange {
  */
 const IDLE_CONNECTION_MS = 4000
 /**
- * How long a request keeps its key after the connection has closed, if its handler returns no promise. Such a handler may
- * stop without a sign. This time must be below 5 s, because the ring takes a key that must move away after 5 s.
+ * How long a request keeps its key after the connection has closed, if its handler returns no promise. There is no way
+ * to tell when such a handler has ended. The time must be below 5 s, after which the ring moves a key by force.
  */
 const ABORT_GRACE_MS = 4000
 const POLL_MS = 50
@@ -238,8 +238,9 @@ class RunningHandlers implements Tracked {
   onHandled(): void {}
 
   /**
-   * Polls until the handler has called `response.end()`, or has had no pending promise for `ABORT_GRACE_MS`. Returns false
-   * if a promise is still pending after `timeoutMs`. Some never settle once the client has gone, such as Fastify's `reply`.
+   * Polls until the handler has called `response.end()`, or has had no pending promise for `ABORT_GRACE_MS`. Returns
+   * false if a promise is still pending after `timeoutMs`. Some never settle once the client has gone, such as
+   * Fastify's `reply`.
    */
   async finished(response: ServerResponse, timeoutMs: number): Promise<boolean> {
     for (let waitedMs = 0, idleMs = 0; !response.writableEnded && idleMs < ABORT_GRACE_MS; waitedMs += POLL_MS) {

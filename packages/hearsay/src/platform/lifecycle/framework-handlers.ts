@@ -62,7 +62,7 @@ export class FrameworkHandlers {
     }
     for (const name of FASTIFY_HOOKS) {
       const hooks = route[name]
-      // In place, because the current request may be running through this array.
+      // The hooks are replaced in place, because Fastify may be iterating over this array for the current request.
       if (Array.isArray(hooks))
         for (const [i, hook] of hooks.entries()) if (typeof hook === 'function') hooks[i] = this.#wrap(hook)
     }

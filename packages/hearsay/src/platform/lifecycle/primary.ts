@@ -9,8 +9,8 @@ import { onStopRequest } from './stop-requests.ts'
  * `timeoutMs` limits the wait.
  *
  * The exit code is 0 if every worker has exited with 0, and otherwise 1. The workers have `exitedAfterDisconnect` set,
- * so an `exit` listener can distinguish them from crashed workers. A second signal kills the workers, unless the two signals
- * are within one second of each other.
+ * so an `exit` listener can distinguish them from crashed workers. A second signal kills the workers, unless the two
+ * signals are within one second of each other.
  *
  * @returns A function that removes the handlers.
  * @throws {HearsayError} `ERR_BAD_OPTION` in a worker.

@@ -64,7 +64,7 @@ export class ServerDrain {
    * connections.
    */
   async prepareClose(signal: AbortSignal): Promise<void> {
-    // Nothing keeps Bun's `server.close()` from destroying keep-alive connections, so there they must end first.
+    // Bun's `server.close()` always destroys keep-alive connections, so under Bun they are drained first.
     if ('bun' in process.versions) await this.#endKeepAlive(signal)
     if (![...this.#servers.keys()].some(({ listening }) => listening)) return
     let accepted = 0
@@ -104,7 +104,8 @@ export class ServerDrain {
       await until(isIdle, signal)
       await this.#waitForSockets(signal) // a connection that is still open may send another request
     } while (!isIdle() && !signal.aborted)
-    // If a client writes to a socket that is closed, the kernel discards the end of the response (RFC 9112, section 9.6).
+    // Wait for clients to close their side. If a client writes to a fully closed socket, the kernel discards the end of
+    // the response (RFC 9112, section 9.6).
     await until(() => subscriptionsEnd.aborted || ![...this.#sockets].some(isHalfClosed), signal)
     return [...this.#exchanges]
       .filter((one) => (one.output === undefined ? !one.isHarmless : !isSubscription(one)))
@@ -181,7 +182,7 @@ export class ServerDrain {
     const response = output as ServerResponse
     if (response.headersSent || (output as Partial<ServerResponse>).req?.httpVersionMajor !== 1) return
     const { socket } = response.req
-    // A client may read the response only when it has sent its whole body.
+    // Keep the socket half-open while the body is arriving. Some clients read the response only after sending it all.
     socket.destroySoon = () => void socket.end(() => response.req.complete && socket.destroy())
     const earlier = this.#lastResponses.get(socket)
     if (earlier?.headersSent === false) earlier.setHeader('connection', 'keep-alive')
@@ -194,7 +195,8 @@ export class ServerDrain {
 
   /**
    * Keeps `server.close()` from destroying connections that only seem idle. Node.js counts a connection as idle while
-   * its next request is in transit (in Node.js 26, also its first), and after `response.end()` while data is being sent.
+   * its next request is in transit (in Node.js 26, also its first), and after `response.end()` while data is being
+   * sent.
    */
   #protectConnections(server: Server): void {
     const closeIdle = server.closeIdleConnections?.bind(server)
@@ -259,8 +261,8 @@ export async function until(condition: () => boolean, signal: AbortSignal): Prom
 }
 
 /**
- * Returns whether an HTTP/1 connection has received data, and runs no request. Once the idle connections are closed,
- * that means that a request's headers are still arriving. A WebSocket has no `parser`.
+ * Returns whether an HTTP/1 connection has received data, but has no running request. Once the idle connections are
+ * closed, such a connection is still receiving a request's headers. The check of `parser` excludes WebSockets.
  */
 function awaitsHeaders(socket: Socket): boolean {
   return (
@@ -268,7 +270,10 @@ function awaitsHeaders(socket: Socket): boolean {
   )
 }
 
-/** Returns whether a socket waits for its client's end. One that a handler has paused would never see that. */
+/**
+ * Returns whether a socket is waiting for the client to close its side. A paused socket does not count, because it
+ * would never notice the close.
+ */
 function isHalfClosed(socket: Socket): boolean {
   return socket.writableEnded && !socket.isPaused()
 }

@@ -21,8 +21,10 @@ export interface ShutdownOptions {
   readonly delayMs?: number | undefined
   /**
    * The maximum time from the signal until the process exits, in milliseconds. Keep it below your platform's grace
-   * period. Running requests get half of it. Default: 25,000, or 90% of `kill_timeout` under PM2. By default, requests also
-   * get at most 7 seconds after `delayMs`, so that the handover fits in the 10 seconds that Docker allows.
+   * period. Running requests get half of this time. Default: 25,000, or 90% of `kill_timeout` under PM2.
+   *
+   * If this option is not set, requests get at most 7 seconds after `delayMs`. That leaves time for the handover within
+   * the 10 seconds that Docker allows.
    */
   readonly timeoutMs?: number | undefined
   /** Called after the last HTTP request, while the node still works. Stop timers, queue consumers and other servers here. */
@@ -49,7 +51,9 @@ const DEADLINES = {
   afterLeave: 1,
 } as const
 const DEFAULT_TIMEOUT_MS = 25_000
-/** Without the option `timeoutMs`, requests get at most this long. Docker kills a process 10 seconds after the signal. */
+/**
+ * Without the option `timeoutMs`, requests get at most this long. Docker kills a process 10 seconds after the signal.
+ */
 const DEFAULT_DRAIN_MS = 7000
 const PM2_KILL_TIMEOUT_MS = 1600
 const JOIN_WAIT_MS = 2000
@@ -62,16 +66,18 @@ type Step = keyof typeof DEADLINES
 
 /**
  * Shuts the process down gracefully on SIGTERM and SIGINT: makes the readiness probe fail, waits for running requests
- * and listeners, hands the node's state over, leaves the cluster, calls `afterLeave` and exits. Call it before you await
- * `node.ready()`, and before the servers listen.
+ * and listeners, hands the node's state over, leaves the cluster, calls `afterLeave` and exits. Call it before you
+ * await `node.ready()`, and before the servers listen.
  *
- * The shutdown also starts when a `node:cluster` worker is disconnected from its primary, on an uncaught exception
- * or unhandled rejection for which the application has no listener, and when the node stops with `ERR_INVARIANT`.
+ * The shutdown also starts when a `node:cluster` worker is disconnected from its primary, on an uncaught exception or
+ * unhandled rejection for which the application has no listener, and when the node stops with `ERR_INVARIANT`.
  *
- * The exit code is normally 0. It is 1 after an uncaught exception, or if a step failed, work was cut off, or the node
- * could not hand over state that is not on disk, unless it has no seeds and has been alone. The reason goes to the node's logger, or else to standard error. A
- * second signal makes the process exit immediately, unless the two signals are within one second of each other, or the
- * process is a worker. After SIGHUP, the process ends by that signal.
+ * The exit code is normally 0. It is 1 after an uncaught exception, if a step failed, or if work was cut off. It is
+ * also 1 if the node could not hand over state that is not on disk. That last rule does not apply to a node that has no
+ * seeds and has been alone. The reason goes to the node's logger, or else to standard error.
+ *
+ * A second signal makes the process exit immediately. It is ignored in a worker, and within one second of the first
+ * signal. After SIGHUP, the process ends by that signal instead of with an exit code.
  *
  * @returns A function that removes the handlers. The handlers are also removed automatically once the node has left.
  * @throws {HearsayError} `ERR_BAD_OPTION`

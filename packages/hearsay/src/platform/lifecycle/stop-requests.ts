@@ -88,7 +88,7 @@ export function onStopRequest(target: Stoppable): () => void {
     if (cluster.worker !== undefined) cluster.worker.exitedAfterDisconnect = true // or Node.js would exit at once
     stop('disconnect')
   }
-  // The terminal was closed. An application with a listener of its own uses the signal for something else.
+  // SIGHUP means that the terminal was closed. It is ignored if the application has its own listener for the signal.
   const onHangUp = (): unknown => process.listeners('SIGHUP').every((other) => OWN_LISTENER in other) && stop('SIGHUP')
   const onMessage = (message: unknown): unknown => message === 'shutdown' && stop('message from PM2')
 
@@ -108,8 +108,8 @@ export function onStopRequest(target: Stoppable): () => void {
 }
 
 /**
- * After SIGHUP, the process ends by that signal, as it would without hearsay. `process.exit()` would run the exit hooks, and that
- * of pino tries forever to write to the terminal that is gone.
+ * Ends the process. After SIGHUP, the process ends by that signal, as it would without hearsay. `process.exit()` would
+ * run pino's exit hook, which tries forever to write to the closed terminal.
  */
 function exit(cause: string): void {
   if (cause === 'SIGHUP' && process.platform !== 'win32')

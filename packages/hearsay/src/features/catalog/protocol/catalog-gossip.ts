@@ -31,7 +31,7 @@ const PULL_TIMEOUT_MS = 250
  * that has already synced.
  */
 const FULL_SYNC_MS = 2000
-/** A member does not vouch for a copy that lacks a state, unless it has been trying to get that state for this long. */
+/** How long a member tries to get another member's state. After that, it treats its catalog as complete without it. */
 const GIVE_UP_MS = 15_000
 /** A replica holds both old and new entries during a transfer. */
 const MAX_REPLICA = { bytes: 2 * MAX_LISTED.bytes, weight: 2 * MAX_LISTED.weight }
@@ -116,7 +116,7 @@ export class CatalogGossip implements Layer<CatalogMessage> {
     return this.#isReady
   }
 
-  /** The live members of whose state nothing has arrived for a long time. */
+  /** The live members whose state is still empty here, although this node has been asking for it for a long time. */
   get unreadable(): string[] {
     const empty = [...this.#incomplete].filter((replica) => replica.state.version === 0 && this.#hasGivenUp(replica))
     return empty.flatMap(({ member }) => member?.name ?? [])

@@ -17,8 +17,8 @@ export type QuorumStatus = 'forming' | 'majority' | 'minority'
 export interface PartitionView<P = string> {
   readonly quorumStatus: QuorumStatus
   /**
-   * The number of voting members: the size of the last agreed configuration, minus the members that have left. If
-   * members that were just getting their votes have cost the majority, they count too.
+   * The number of voting members: the size of the last agreed configuration, minus the members that have left. Members
+   * that were about to become voters count too, if their absence is why this node has no majority.
    */
   readonly members: number
   /** The unreachable members. They may have crashed or be behind a partition; both look the same to this node. */

@@ -586,10 +586,10 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   }
 
   /**
-   * Removes crashed voters without holding a vote, to restore a lost majority. There are two preconditions. First, new
-   * nodes must have brought the cluster back to its full size. Second, every reachable node must report that the
-   * missing voters refuse connections, and one of them must be on each voter's host. Any other refusal could come from a
-   * firewall.
+   * Removes crashed voters without holding a vote, to restore a lost majority. There are three preconditions. First,
+   * new nodes must have brought the cluster back to its full size. Second, every reachable node must report that the
+   * missing voters refuse connections. Third, each missing voter must share a host with one of those nodes, because a
+   * refusal between hosts could come from a firewall.
    */
   #replaceCrashed(now: number): void {
     const { agreed, voters } = this.#agreement

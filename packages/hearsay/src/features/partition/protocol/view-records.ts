@@ -1,20 +1,21 @@
 import type { Ballot, ViewRecord, ViewRegister } from '../../../core/ports.ts'
 import type { InstanceId } from './messages.ts'
 
-/** The most members that all records have together, so that they fit in one message. A record counts as one more. */
+/** The limit on the number of records plus the number of their members, so that all records fit in one message. */
 export const MAX_RECORDED = 16_384
 
 /** A write that waits for the grants of a majority. */
 interface Request {
   readonly record: ViewRecord
-  /** The first lease request that carries it. */
+  /** The round of the first lease request that carries the record. */
   round: number
   readonly voters: Set<InstanceId>
 }
 
 /**
- * The last view of each sharded map, which every voter keeps whether or not it has the map open. The records travel
- * with the leases, so a majority's grants return them, and a new configuration inherits them.
+ * The last view of each sharded map. Every voter keeps these records, even if it has not opened the map. The records
+ * are sent with lease requests and grants. A node therefore reads them from a majority when it gets a lease, and a new
+ * configuration inherits them.
  */
 export class ViewRecords implements ViewRegister {
   readonly #records = new Map<string, ViewRecord>()
@@ -80,7 +81,7 @@ export class ViewRecords implements ViewRegister {
     return this.#requests.size < size
   }
 
-  /** Marks the members that will not return, for the sake of later ones that have never heard of them. */
+  /** Marks the recorded members that have exited, so that nodes that join later do not wait for them. */
   markExited(hasExited: (instance: InstanceId) => boolean): void {
     for (const record of this.#records.values()) this.#set(withExits(record, hasExited))
   }

@@ -73,7 +73,10 @@ class Peer {
   /** The version of the peer's last status, or 0 until the peer has answered. */
   version = 0
   versionAt = 0
-  /** Until when a weight of 0 may only mean that the peer, which is new or has returned, has no quorum yet. */
+  /**
+   * Until this time, the peer is expected to own keys soon. A new or returning peer announces a weight of 0 until it
+   * has a quorum.
+   */
   expectedUntil = 0
   seen = 0
   /** The member versions that the peer has reported but this node has not seen yet. */
@@ -247,7 +250,7 @@ export class Ownership implements ShardOwnership {
     )
   }
 
-  /** For how much longer some peer may be about to own keys, in milliseconds. */
+  /** How much longer this node expects some peer to start owning keys, in milliseconds. */
   get expectsOwnerMs(): number {
     const now = this.#context.env.now()
     return Math.max(0, ...Array.from(this.#peers.values(), (peer) => (peer.candidate ? peer.expectedUntil - now : 0)))
@@ -281,7 +284,10 @@ export class Ownership implements ShardOwnership {
     this.#context.reachability.check(peer)
   }
 
-  /** Returns whether this node has seen an instance go. Its record of that name is then of this instance or a later one. */
+  /**
+   * Returns whether this node has seen an instance leave or fail. If so, the member list cannot have an older instance
+   * under that name.
+   */
   hasSeenGo(instance: number): boolean {
     return this.#context.gone.has(instance)
   }
@@ -300,7 +306,7 @@ export class Ownership implements ShardOwnership {
     return this.#peers.get(this.#context.peers.peerOf(name) as PeerId)?.version ?? 0
   }
 
-  /** Returns whether another member may have taken this node's place since one of its versions. */
+  /** Returns whether another member may have taken over this node's shards since this node announced `version`. */
   hasResetSince(version: number): boolean {
     return !(version >= this.#firstVersion)
   }

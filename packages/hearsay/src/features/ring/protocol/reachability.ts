@@ -2,7 +2,10 @@ import type { Env, PeerId } from '../../../core/env.ts'
 import { RING_TAGS, RING_TIMERS, type RingMessage } from './protocol.ts'
 
 const PING_MS = 1000
-/** Long enough for the transport to find a relay, and for the failure detector to find a crash. */
+/**
+ * The shortest wait before a member counts as unreachable. It lets the transport find a relay, and the failure detector
+ * find a crash.
+ */
 const MIN_TIMEOUT_MS = 15_000
 
 /**

@@ -16,7 +16,7 @@ const CHECKSUM_BYTES = 4
 const PAGE_BYTES = 64 * 1024
 /** The most steps that wait to be appended to a shard's log. With more, the shard is written as a whole. */
 const MAX_STEPS = 1024
-/** The most ids that a copy keeps through starts that never reach a settled view. */
+/** The most member ids that a stored copy keeps. Each start adds an id, and only a settled view clears old ids. */
 const MAX_IDS = 256
 
 /** A write or a first read, which can be appended to a shard's log. */
@@ -29,11 +29,11 @@ interface Log {
   /** The memory of the shard's entries at the snapshot. If half of that is gone, a new snapshot frees the space. */
   readonly bytes: number
   length: number
-  /** How much it may still grow before it is larger than the snapshot, in bytes. */
+  /** The bytes that the log may still grow before it is larger than the snapshot. */
   room: number
 }
 
-/** What one process after another has stored of a map. */
+/** A map's data on a disk. The copy outlives its process, and a later process continues to use it. */
 export interface StoredCopy {
   readonly storage: RecordStorage
   /** The id of the copy itself, and then those of the members that have written it. */
@@ -69,24 +69,27 @@ export interface DiskOwner {
 }
 
 /**
- * Keeps a member's shards in a storage. Each has a snapshot, and a large one also has a log of its later changes, so that a
- * write costs about the same in any shard. One batch is on its way at a time, and the shards that change meanwhile form the
- * next one. See README.md.
+ * Writes a member's shards to its storage. Each shard has a snapshot. A large shard also has a log of later changes, so
+ * that the cost of a write does not depend on the shard's size. One batch is written at a time, and the shards that
+ * change meanwhile form the next batch. See README.md.
  */
 export class Disk {
   readonly directory: Directory
   /** Whether the batch that is on its way has failed, and is being retried. */
   hasFailed = false
-  /** The latest view that all of its members have recorded. Each record names it, so no shard is stored without one. */
+  /**
+   * The latest view that all of its members have recorded. Each snapshot names its view, so no shard is written until
+   * this is set.
+   */
   view: Ballot | undefined
   readonly #storage: RecordStorage
   readonly #table: ShardTable
   readonly #owner: DiskOwner
   #ids: readonly number[]
   readonly #adopted: StoredCopy[] = []
-  /** The copies that are not in the table yet, each with the key at which to go on. */
+  /** The stored copies that are not fully loaded, each with the storage key at which loading continues. */
   readonly #unread = new Map<StoredCopy, string>()
-  /** The shards that have changed, each with its steps if those are all known. */
+  /** The shards with unwritten changes. The value lists the steps to log, or is undefined if a snapshot is needed. */
   readonly #changed = new Map<number, Step[] | undefined>()
   readonly #logs = new Map<number, Log>()
   #head: Uint8Array | undefined
@@ -119,7 +122,7 @@ export class Disk {
     this.#unread.set(copy, '')
   }
 
-  /** Call it when all members have stored a settled view, which has the content of the adopted copies. */
+  /** Empties the adopted copies. Call it once all members have stored a settled view, which includes their content. */
   release(history: History): void {
     this.#ids = this.#ids.filter((id, i) => i === 0 || history.has(id))
     for (const copy of this.#adopted.splice(0)) this.directory.release(copy)
@@ -257,7 +260,10 @@ export class Disk {
     return [[keyOf(id), record], ...Array.from({ length }, (_, i): StorageWrite => [keyOf(id, i + 1), undefined])]
   }
 
-  /** An owner stores its pending writes while the backups do, and not after them. */
+  /**
+   * Encodes a shard's snapshot. It includes the pending writes, so that the owner and the backups store them in
+   * parallel.
+   */
   #writeShard(into: ByteWriter, { copy, pending }: Shard, { number, digest }: Ballot): void {
     const latest = pending ? copy.with(pending.map(({ change }) => change)) : copy
     for (const field of [number, digest]) into.integer(field)
@@ -277,7 +283,7 @@ export class Disk {
     return copy
   }
 
-  /** The TTLs in a record count from the wall-clock time at which it was written. */
+  /** Reads the wall-clock time at which a record was written, and returns a clock that counts its TTLs from then. */
   #readClock(from: ByteReader): Clock {
     const ageMs = Math.max(0, this.#owner.wallClock() - from.double('a time'))
     return { now: this.#owner.elapsed() - ageMs, maxVersion: 2 * MAX_TIME_US, maxView: Number.MAX_SAFE_INTEGER }
@@ -298,7 +304,9 @@ export function* readCopy(storage: RecordStorage, id: number): Work<StoredCopy> 
   return { storage, ids: [id, ...ids.slice(1)], clockOffsetUs, history: History.read(from, Number.MAX_SAFE_INTEGER) }
 }
 
-/** Returns the key of a shard's snapshot, or of a record in its log. The keys sort in the order in which they are read. */
+/**
+ * Returns the key of a shard's snapshot, or of a record in its log. The keys sort in the order in which they are read.
+ */
 function keyOf(id: number, position = 0): string {
   const key = String(id).padStart(String(SHARD_COUNT).length, '0')
   return position === 0 ? key : `${key}/${String(position).padStart(8, '0')}`

@@ -13,7 +13,7 @@ const NEARLY_FULL = 3 / 4
 const SAMPLE = { size: 1024, share: 1 / 16 } as const
 /** How long an owner has to evict an entry, before it can be chosen again. */
 const REQUEST_MS = 10_000
-/** The reads of this many keys are reported without waiting. */
+/** Once this many keys have unreported reads, the reads are reported to the other holders at the next tick. */
 const MAX_READS = 4096
 
 /** What can be evicted. Tombstones have a limit of their own. */
@@ -22,7 +22,7 @@ type Kind = 'unused' | 'used' | 'tombstone'
 /** The services that {@link Eviction} needs from the replication protocol. */
 export interface EvictionOwner {
   maxBytes(): number
-  /** Whether `used` entries stay for as long as they fit in `maxBytes`, although the map then exceeds that. */
+  /** Whether `used` entries may fill all of `maxBytes`. The `unused` entries then come on top of that limit. */
   favorsUsed(): boolean
   elapsed(): number
   /** Returns a shard if this node serves it. */
@@ -37,9 +37,12 @@ export interface EvictionOwner {
 }
 
 /**
- * Keeps the sessions or the cached values on one member within its `maxBytes`, by a segmented LRU (Karedla, Love and Wherry,
- * "Caching Strategies to Improve Disk System Performance", 1994). Entries that nobody has read go first, so a crawler or a flood
- * displaces only its own. A member chooses among all of its copies, and the owners remove them with ordinary writes.
+ * Keeps the sessions or the cached values on one member within its `maxBytes`, by a segmented LRU (Karedla, Love and
+ * Wherry, "Caching Strategies to Improve Disk System Performance", 1994).
+ *
+ * Entries that no client has read are evicted first, so a crawler or a flood displaces only unread entries. A member
+ * chooses victims among all of its copies, including its backups. The owner of each victim removes it with an ordinary
+ * write.
  */
 export class Eviction {
   /** The number of entries that this node has evicted as their owner. */
@@ -78,8 +81,9 @@ export class Eviction {
   }
 
   /**
-   * Makes up for the writes since the last call. It frees at most twice what they have added. A map that a failover has
-   * overfilled therefore shrinks slowly, and loses little if the missing member soon returns.
+   * Evicts entries if the map is over its limit. One call frees at most twice the memory that writes have added since
+   * the last call. A map that a failover has overfilled therefore shrinks slowly, and loses little if the missing
+   * member soon returns.
    */
   makeRoom(): void {
     const table = this.#table
@@ -102,7 +106,7 @@ export class Eviction {
     for (let i = 0; i < 2 && this.#table.tombstones > max; i++) this.#evictOldest('tombstone')
   }
 
-  /** Evicts the victim of another holder, unless that holder has missed a write or a read of it. */
+  /** Handles a backup's request to evict an entry. Refuses if the backup has missed a write or a read of the entry. */
   onRequest(link: Link, victim: Victim): void {
     const { shard: id, key, version, use } = victim
     const shard = this.#owner.open(id)
@@ -139,7 +143,9 @@ export class Eviction {
     this.#owner.onUsedEvicted()
   }
 
-  /** Samples the next shards. A shard's number says nothing about the age of its keys, so the sample is a random one. */
+  /**
+   * Samples the next shards. A shard's number says nothing about the age of its keys, so the sample is a random one.
+   */
   #search(kind: Kind): void {
     const found: (Victim & { readonly usedAt: number })[] = []
     const requestedBefore = this.#owner.elapsed() - REQUEST_MS

@@ -20,7 +20,7 @@ interface LocalCopy {
 /** A view in which an owner may have written. */
 interface PastView {
   readonly view: View
-  /** The members whose copies no settled view has collected since. */
+  /** The ids of this view's members whose copies have not been collected by a later settled view. */
   readonly uncollected: ReadonlySet<number>
 }
 
@@ -33,8 +33,9 @@ interface Outage {
 }
 
 /**
- * The last settled view, all later ones, and the earlier ones whose holders are still awaited. Every acknowledged write is
- * on all holders of its shard in one of them. Ceph calls this the past intervals.
+ * The views whose holders may have writes that a new owner needs. These are the last settled view, all later views, and
+ * any earlier view whose holders are still awaited. Every acknowledged write is on all holders of its shard in one of
+ * these views. Ceph calls them the past intervals.
  */
 export class History {
   /** The ids of the members that are known not to return. */
@@ -46,7 +47,7 @@ export class History {
   /** The highest number of a collected view that has been forgotten. */
   #forgotten = 0
 
-  /** The cost of judging one shard. */
+  /** The cost of checking one shard against all views, in the units of `TUNING.stepCost`. */
   get cost(): number {
     return this.#views.reduce((sum, { view }) => sum + view.members.length, 1)
   }
@@ -56,7 +57,7 @@ export class History {
     return this.#views.reduce((highest, { view }) => Math.max(highest, view.number), this.#settled)
   }
 
-  /** Returns whether this history has a view, or a later one, which has then inherited all that came before. */
+  /** Returns whether this history has the given view or a later one. A later view inherits the earlier history. */
   includes({ number, digest }: Ballot): boolean {
     return this.#views.some(({ view }) => view.number > number || (view.number === number && view.digest === digest))
   }
@@ -70,14 +71,17 @@ export class History {
     return this.#views.some(({ view }) => view.has(id))
   }
 
-  /** Returns whether a later settled view has the writes of a view with disks, apart from those that it still awaits. */
+  /**
+   * Returns whether a later settled view has collected the given view's writes, except those on members that are still
+   * awaited. This is tracked only for views with disks.
+   */
   hasCollected({ number, digest }: Ballot): boolean {
     return number <= (this.#collected.get(digest) ?? this.#forgotten)
   }
 
   /**
-   * The history that has settled later wins. With disks, the other one may come from the other side of a partition, so its
-   * views stay until they are collected too.
+   * Merges another history into this one. The history with the later settled view takes precedence. The older history
+   * may come from the other side of a partition, so its views with disks are kept until their writes are collected.
    */
   merge(other: History): void {
     const [older, newer] = other.#settled > this.#settled ? [this, other] : [other, this]
@@ -124,21 +128,26 @@ export class History {
     )
   }
 
-  /** Returns whether a member of `current` has been running since a settled view, and so knows that none has followed. */
+  /**
+   * Returns whether some member of `current` has been running since the last settled view. If none has, the cluster has
+   * restarted, and a missing disk may know a later view.
+   */
   isUnbrokenIn(current: View): boolean {
     const isLast = (view: View): boolean => view.number <= this.#settled && !this.hasCollected(view)
     return this.#views.some(({ view }) => isLast(view) && view.members.some(({ id }) => current.has(id)))
   }
 
-  /** Returns whether some owner with a disk is missing, which may have seen a later view than all that are present. */
+  /** Returns whether an owner with a disk is missing. That owner may know a later view than any present member. */
   lacksOwner(present: ReadonlySet<number>): boolean {
     const isMissing = ({ id, hasDisk }: ViewMember): boolean => hasDisk && !present.has(id) && !this.exited.has(id)
     return this.#views.some(({ view }) => !this.hasCollected(view) && view.placement.candidates.some(isMissing))
   }
 
   /**
-   * Returns a test for the shards on the disk of some members. One is obsolete if the view in which it was stored has been
-   * collected, unless that disk is still among its holders, or is awaited for it.
+   * Returns a function that tests whether a stored shard is obsolete. `ids` are the members that have written the disk.
+   *
+   * A shard is obsolete once the view in which it was stored has been collected. There are two exceptions: the disk
+   * still belongs to a holder in a settled view, or the shard is waiting for this disk.
    */
   obsoleteIn(ids: readonly number[]): (shard: number, storedIn: Ballot) => boolean {
     const wanting = this.#views.filter(
@@ -203,7 +212,7 @@ export class History {
     }
   }
 
-  /** Of the unsettled views with the same members, the latest stands for all. */
+  /** Adds unsettled views. If several have the same members, only the latest is kept. */
   #insert(views: readonly PastView[]): void {
     const later = new Map<number, PastView>()
     for (const past of [...this.#views, ...views])
@@ -213,7 +222,7 @@ export class History {
   }
 }
 
-/** Finds the shards of which a view has not collected every write. */
+/** Finds the shards that may lack writes, because all of their holders in some past view are missing. */
 export class Outages {
   readonly #outages: readonly Outage[]
   readonly #isExclusive: boolean
@@ -236,7 +245,10 @@ export class Outages {
     return this.#outages.some((outage) => outage.view.number >= writtenIn && isAwaited(outage, shard))
   }
 
-  /** Returns whether a member's copy may lack writes that are lost. In a view, each write goes to all members with a copy. */
+  /**
+   * Returns whether a member's copy may lack writes whose holders are all lost. A member that had its copy during a
+   * view has received all writes of that view.
+   */
   isOutdated({ id, copy, receivedIn }: LocalCopy, member: number): boolean {
     const hasWrites = (view: View): boolean =>
       copy.view >= view.number || (receivedIn <= view.number && view.has(member))

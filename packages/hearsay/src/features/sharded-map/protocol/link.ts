@@ -10,9 +10,9 @@ const NO_RECORDS = new Uint8Array(0)
 /** Another member's part in one view change. */
 export interface Participant extends Proposal {
   readonly link: Link
-  /** Its copies of this node's shards. */
+  /** The member's offers: its copies of the shards that this node owns. */
   readonly offers: Map<number, Offer>
-  /** The last phase in which it has done its part. */
+  /** The last phase that the member has finished. */
   done: Phase
 }
 
@@ -27,7 +27,7 @@ export type WriteMode = 'normal' | 'quiet' | 'lazy'
 export interface SentWrite {
   state: 'pending' | 'committed' | 'aborted'
   readonly mode: WriteMode
-  /** Called when one more member has stored it. */
+  /** Called each time that another member has stored the write. */
   onStored(): void
 }
 
@@ -36,7 +36,9 @@ export interface LinkOwner {
   elapsed(): number
   /** Asks for a call of {@link Link.flush}. */
   wake(): void
-  /** Asks for a call of {@link Link.onTick}. Returns false if nothing may wait for that, because the view is changing. */
+  /**
+   * Asks for a call of {@link Link.onTick}. Returns false if nothing may wait for that, because the view is changing.
+   */
   wakeLater(): boolean
   send(to: PeerId, header: BatchHeader, records: Uint8Array): void
   /** Returns whether a backup need no longer hide a write from its readers. */
@@ -48,13 +50,16 @@ interface Batch {
   readonly records: ByteWriter
   readonly writes: SentWrite[]
   copyBytes: number
-  /** Whether it has only lazy writes. It then waits for the next tick or message, and so does its acknowledgment. */
+  /** Whether the batch has only lazy writes. Such a batch and its acknowledgment wait for the next tick or message. */
   isLazy: boolean
 }
 
 /**
- * A stream of records in each direction between two members, which survives the loss of a connection (go-back-N). Each end
- * has an id. A member that declares the other failed takes a higher one, and so refuses all that was sent before.
+ * An ordered stream of records in each direction between two members. It survives the loss of a connection by resending
+ * unacknowledged batches (go-back-N).
+ *
+ * Each end of a link has an id. A member that declares the other failed takes a higher id, and so rejects the messages
+ * that were sent to its old id.
  */
 export class Link {
   readonly peer: PeerId
@@ -80,16 +85,16 @@ export class Link {
   isClosed = false
   readonly #owner: LinkOwner
   #unacknowledged: Batch[] = []
-  /** How many of those have been sent, and their size. */
+  /** The number and the size of the unacknowledged batches that have been sent. */
   #sent = { batches: 0, bytes: 0 }
   /** The batch that still takes records. */
   #open: Batch | undefined
-  /** The batches with writes that the member has not stored, and with those that are not on all holders. */
+  /** The batches whose writes the member has not stored yet, and the batches whose writes have not committed yet. */
   readonly #unstored = new Fifo<Pick<Batch, 'sequence' | 'writes'>>()
   readonly #uncommitted = new Fifo<Pick<Batch, 'sequence' | 'writes'>>()
   /** The last of the member's batches whose writes this node has stored. */
   #stored = 0
-  /** The part of the backlog that is whole copies. */
+  /** The bytes of the backlog that are copies of whole shards. */
   #copyBytes = 0
   #finalUpTo = 0
   /** The kind of message to send at the next flush, even without records. */
@@ -105,7 +110,7 @@ export class Link {
     this.instance = instance
   }
 
-  /** Whether more copies may be sent. They get half of the window, so that neither they nor the writes starve. */
+  /** Whether more shard copies may be sent. Copies get half of the send window, which leaves the rest for writes. */
   get hasRoom(): boolean {
     return this.isClosed || this.#copyBytes < TUNING.windowBytes / 2
   }
@@ -170,7 +175,7 @@ export class Link {
       this.#stalledTicks = 0
       for (const write of this.#unstored.shift()?.writes ?? []) write.onStored()
     }
-    // Only a stalled link probes, so a member cannot have the window sent again and again.
+    // Resend only if this link has stalled. Otherwise a faulty member could request the whole window again and again.
     if (kind !== BATCH_KINDS.resend || this.#stalledTicks === 0) return
     this.#sent = { batches: 0, bytes: 0 }
     this.#stalledTicks = 0
@@ -226,7 +231,10 @@ export class Link {
     this.#owner.send(this.peer, header, records)
   }
 
-  /** Returns whether the member needs to hear of it, to serve reads. */
+  /**
+   * Advances past the batches whose writes are final. Returns whether the backup must be told, so that it can serve
+   * reads of those writes.
+   */
   #advanceFinal(): boolean {
     let isNews = false
     for (let first; (first = this.#uncommitted.first) !== undefined; this.#uncommitted.shift()) {

@@ -47,17 +47,17 @@ interface Takeover {
   readonly view: View
   readonly participants: readonly Participant[]
   readonly outages: Outages
-  /** The placements since. This node keeps serving the shards that it owns in all of them. */
+  /** The placements since the takeover. This node keeps serving the shards that it owns in all of them. */
   readonly tenure: Placement[]
   /** The shards that are being fetched, or whose holders have not all confirmed the takeover. */
   readonly restoring: Set<Shard>
-  /** The size of the copies that are on their way. A shard that a request needs waits behind them. */
+  /** The bytes of the copies being fetched. They are limited, because a fetch for a request queues behind them. */
   fetchingBytes: number
 }
 
 /**
- * The owner's side of primary-backup replication (Lin et al., "PacificA", 2008). It sends each write at once to all members
- * with a copy and to its own disk, and applies it to its own copy when all of them have stored it.
+ * The owner's side of primary-backup replication (Lin et al., "PacificA", 2008). It sends each write at once to all
+ * members with a copy and to its own disk, and applies it to its own copy when all of them have stored it.
  */
 export class Primary {
   /** The shards that have pending writes. */
@@ -68,7 +68,10 @@ export class Primary {
   readonly #table: ShardTable
   readonly #owner: PrimaryOwner
   #takeover: Takeover | undefined
-  /** This node may have been replaced as the owner of the shards that it has prepared in the views up to this one. */
+  /**
+   * The view in which this node last resigned. Shards prepared in that view or earlier may have had another owner
+   * since.
+   */
   #resignedIn = 0
 
   constructor(table: ShardTable, owner: PrimaryOwner) {
@@ -128,7 +131,7 @@ export class Primary {
     return empty
   }
 
-  /** Returns the stamp of a shard's next change. With one history, all owners share a writer id. */
+  /** Returns the stamp of a shard's next change. With `requireQuorum`, all owners use the writer id 0. */
   nextStamp(shard: Shard): Stamp {
     shard.writer ??= this.#owner.isExclusive ? 0 : 1 + (this.#owner.random() % MAX_WRITER)
     const version = Math.max(this.#owner.time(), shard.latest.version + 1)
@@ -162,7 +165,8 @@ export class Primary {
     if (this.availabilityOf(id) !== 'collected') return
     const takeover = this.#takeover as Takeover
     const shard = this.#table.open(id)
-    // The offer of a backup may show this node's own pending writes. A later view shows that another owner has written.
+    // Checks whether a member has changes that this node lacks. A backup may be ahead merely by this node's pending
+    // writes, so its offer counts only if another owner has written in a later view.
     const hasNews = ({ link, offers }: Participant): boolean => {
       const offer = offers.get(id)
       if (offer === undefined) return false
@@ -172,7 +176,7 @@ export class Primary {
     shard.preparedIn = takeover.view.number
     takeover.restoring.add(shard)
     if (isKept) return this.#restore(shard, takeover, shard.backups)
-    // The backups may have the pending writes, so those become a part of the copy that replaces theirs.
+    // The pending writes are aborted, but their changes stay in the copy, because the backups may already have them.
     this.#abortWrites(shard, true)
     shard.writer = undefined
     shard.enter('fetching')
@@ -192,7 +196,9 @@ export class Primary {
     this.#owner.onProgress()
   }
 
-  /** Returns the copy that replaces a shard's own one, which lacks some changes of `theirs`. */
+  /**
+   * Returns the copy that replaces this node's copy of a shard, given that `theirs` has changes that this node lacks.
+   */
   merge(shard: Shard, theirs: ShardCopy): ShardCopy {
     if (this.#owner.isExclusive || theirs.covers(shard.copy)) return theirs
     const next = this.nextStamp(shard)
@@ -269,8 +275,9 @@ export class Primary {
   }
 
   /**
-   * Sends a shard to the holders, and to all other members with a copy. An empty change then marks those copies with the
-   * view, as a new leader's first entry does in Raft, so that no unfinished write of an earlier owner can replace them.
+   * Sends a shard to the holders, and to all other members with a copy. An empty change then marks those copies with
+   * the view, as a new leader's first entry does in Raft, so that no unfinished write of an earlier owner can replace
+   * them.
    * @param equal - The members that already have this node's copy and pending writes.
    */
   #restore(shard: Shard, { view, participants, restoring }: Takeover, equal: readonly Link[]): void {
@@ -299,7 +306,10 @@ export class Primary {
     this.write(shard, { view, writer, version, entries: [], result: undefined }, onCommit)
   }
 
-  /** The members that have a write also have all earlier ones, so it commits those that wait for a failed backup. */
+  /**
+   * Commits a write and all earlier writes of its shard, even those that still wait for a failed backup. That is safe,
+   * because a member that has a write also has all earlier ones.
+   */
   #commit(shard: Shard, write: Write): void {
     shard.isCommitted ||= write.state === 'pending'
     while (write.state === 'pending') this.#finish(shard, 'committed')

@@ -4,8 +4,8 @@ import type { Protocol } from '../../../core/protocol.ts'
 /** The tags of the replication messages. */
 export const REPLICATION_TAGS = { batch: 0 } as const
 /**
- * A `probe` asks for an answer. The answer is `resend` if batches before the probe are missing. No response waits for the
- * acknowledgment of a `lazy` batch.
+ * A `probe` asks for an answer. The answer is `resend` if batches before the probe are missing. No response waits for
+ * the acknowledgment of a `lazy` batch.
  */
 export const BATCH_KINDS = { plain: 0, probe: 1, resend: 2, lazy: 3 } as const
 
@@ -20,7 +20,7 @@ export interface BatchHeader {
   readonly sequence: number
   /** The last batch that the sender has applied. */
   readonly received: number
-  /** The last batch with writes that would survive a crash of the sender, as far as it has a disk. */
+  /** The last batch whose writes the sender has stored. If the sender has a disk, those writes survive a crash. */
   readonly stored: number
   /** The sender's writes in the batches up to this one are on all of their holders. */
   readonly committed: number

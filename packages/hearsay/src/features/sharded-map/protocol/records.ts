@@ -30,7 +30,7 @@ export type Phase = (typeof PHASES)[number]
 export interface Proposal extends Ballot {
   readonly replica: Replica
   readonly history: History
-  /** The ids of the stored copies that it has open, and of the members that have written those. */
+  /** The ids of the stored copies that the member has open, and of the members that have written those copies. */
   readonly storedIds: readonly number[]
 }
 
@@ -77,7 +77,7 @@ const TYPES = [
   'used',
   'evict',
 ] as const
-/** No record starts later in a batch, which bounds their number. */
+/** The limit on the offset at which a record starts in a batch. It bounds the number of records per batch. */
 const MAX_OFFSET = TUNING.batchBytes
 const MAX_STORED_IDS = 65_536
 

@@ -14,8 +14,8 @@ export interface LocalShard extends Pick<Shard, 'id' | 'bytes' | 'get' | 'keys' 
 }
 
 /**
- * All that a map's operations see of the replication protocol. `read()`, `open()` and `write()` can send messages, so call
- * them within the plugin's `run()`.
+ * All that a map's operations see of the replication protocol. `read()`, `open()` and `write()` can send messages, so
+ * call them within the plugin's `run()`.
  */
 export interface ReplicatedShards {
   /** The copies on this node, of which it is the owner or a backup. */

@@ -37,9 +37,9 @@ const TOMBSTONE_BYTES = 256
 const STALLED_TICKS = 25
 /** The ticks between two searches of the data directory: while a view change waits for a disk, and afterward. */
 const SEARCH_TICKS = { waiting: 2, later: 60 } as const
-/** How far the other members can raise the view number per tick. Without a limit, one message could exhaust it. */
+/** How far other members can raise the view number per tick. Without a limit, one message could use up all numbers. */
 const MAX_NUMBER_STEP = 0x4000_0000
-/** A clock that is further ahead of this node's wall clock is not adopted. It is a year, in microseconds. */
+/** Another member's clock is ignored if it is more than this far ahead of this node's: a year, in microseconds. */
 const MAX_SKEW_US = 365 * 86_400e6
 
 /** The services that {@link Replication} needs from its plugin. */
@@ -90,8 +90,8 @@ export class ViewChange implements Ballot {
 }
 
 /**
- * Replicates the shards of one map. This is Vertical Paxos (Lamport, Malkhi and Zhou, 2009): writes need all holders of a
- * view, and only a change of the view needs a majority. See README.md.
+ * Replicates the shards of one map. This is Vertical Paxos (Lamport, Malkhi and Zhou, 2009): writes need all holders of
+ * a view, and only a change of the view needs a majority. See README.md.
  */
 export class Replication implements ReplicatedShards {
   readonly local: ShardTable
@@ -108,19 +108,28 @@ export class Replication implements ReplicatedShards {
   readonly #history = new History()
   readonly #timers = new Map<number, TimerId>()
   readonly #maxClockOffsetUs: number
-  /** The ring's clock minus this member's. The members adopt the fastest clock, which orders the sides of a partition. */
+  /**
+   * The ring's clock minus this member's clock. All members adopt the clock that is furthest ahead. The ring's clock
+   * decides which write is later when the sides of a partition merge.
+   */
   #clockOffsetUs: number
   #self: Replica
   #disk: Disk | undefined
   /** Since when view changes have waited for missing disks. */
   #waitingSince: number | undefined
-  /** Whether the others may have gone on without this member since its last settled view, as they do during a long pause. */
+  /**
+   * Whether the others may have gone on without this member since its last settled view, as they do during a long
+   * pause.
+   */
   #mayHaveMissedViews = false
   /** The views under which an owner may be writing: the last one that has settled here, and those collected since. */
   #activeViews: readonly View[] = []
   /** The last settled view change, unless the others may have gone on without this node since. */
   #settled: ViewChange | undefined
-  /** Whether a view change has got beyond its proposals since. Writes that this node has can then be aborted. */
+  /**
+   * Whether a view change has passed `proposing` since the last settled view. If so, this node's backups may contain
+   * writes that their owner has aborted.
+   */
   #mayHaveAborted = false
   #change: ViewChange
   #work: Work | undefined
@@ -148,7 +157,7 @@ export class Replication implements ReplicatedShards {
   ) {
     const random = (): number => env.random()
     const elapsed = (): number => owner.elapsed()
-    // Versions exceed 2 even on a virtual clock that starts at 0, because a map's conditions use the lower numbers.
+    // Versions come from this clock. It starts at 4 or more, because 0 to 3 stand for the conditions of a write.
     const openedAtUs = Math.min(Math.max(4, 1000 * owner.wallClock()), MAX_TIME_US)
     this.#env = env
     this.#ownership = ownership
@@ -159,7 +168,7 @@ export class Replication implements ReplicatedShards {
     this.#resets = ownership.resets
     this.#clockOffsetUs = openedAtUs - 1000 * elapsed()
     this.#maxClockOffsetUs = this.#clockOffsetUs + MAX_SKEW_US
-    // Any first number is safe. With this one, a cluster that has started again outranks a straggler of the old one.
+    // Any first view number is safe. Using the time lets a restarted cluster outrank a leftover member of the old one.
     this.#change = new ViewChange(Math.floor(openedAtUs / 1e6), 0)
     this.#maxNumber = this.#change.number + MAX_NUMBER_STEP
     this.local = new ShardTable(elapsed, () => this.#setTimer(TIMERS.sweep, SWEEP_MS))
@@ -307,9 +316,12 @@ export class Replication implements ReplicatedShards {
   }
 
   /**
-   * Returns whether this node's copy of a shard that it does not serve has exactly the committed writes (Terrace and Freedman, "Object Storage on
-   * CRAQ", 2009). No write commits without this node until it has collected a view in which it is not a holder, or is declared
-   * failed. So it goes on serving during a view change, which a slow member can hold up.
+   * Returns whether this node may serve reads of a shard as a backup. Its copy must have exactly the committed writes
+   * (Terrace and Freedman, "Object Storage on CRAQ", 2009).
+   *
+   * A backup keeps serving during a view change, which a slow member can delay. That is safe while every write needs
+   * this node's acknowledgment. Writes stop needing it only when this node is declared failed, or has offered its
+   * copies for a view in which it is not a holder.
    * @param allowsPending - Whether the backup may also have writes that have not committed yet.
    */
   isReadable(id: number, allowsPending: boolean): boolean {
@@ -366,7 +378,7 @@ export class Replication implements ReplicatedShards {
     this.#restart(digest)
   }
 
-  /** Makes a copy this member's disk. Call it before the member has any weight. */
+  /** Makes this member store its shards in `copy`. Call it while the member's weight is still 0. */
   attach(copy: StoredCopy, directory: Directory): void {
     const clocks = { wallClock: () => this.#owner.wallClock(), time: () => this.time }
     const owner = { ...this.#linkOwner, ...clocks, id: this.#self.id }
@@ -375,7 +387,9 @@ export class Replication implements ReplicatedShards {
     this.#learn(copy)
   }
 
-  /** Takes over the copy of a process that has ended. This member then counts like one that returns from a partition. */
+  /**
+   * Takes over the copy of a process that has ended. This member then counts like one that returns from a partition.
+   */
   adopt(copy: StoredCopy): void {
     this.#disk?.adopt(copy)
     if (this.#isHolder) for (const link of [...this.#links.values()]) this.#replaceLink(link)
@@ -389,7 +403,9 @@ export class Replication implements ReplicatedShards {
     this.#wake()
   }
 
-  /** The next view must have a higher number than all that the copy knows. */
+  /**
+   * Adopts a stored copy's clock and history, and starts a view change with a higher number than any in that history.
+   */
   #learn({ history, clockOffsetUs }: StoredCopy): void {
     this.adoptTime(1000 * this.#owner.wallClock() + clockOffsetUs)
     this.#history.merge(history)
@@ -421,7 +437,8 @@ export class Replication implements ReplicatedShards {
     let link = this.#links.get(peer)
     if (link === undefined || header.from < link.remoteId) return
     if (link.remoteId === 0 && header.to !== 0 && header.to !== link.id) return link.notify()
-    // The member has declared this node failed, so a third may have served its shards.
+    // A higher id means that the sender has declared this node failed. Another member may have served this node's
+    // shards.
     if (link.remoteId !== 0 && header.from > link.remoteId) link = this.#replaceLink(link, link.id)
     const now = this.#owner.elapsed()
     const isNext = link.isNext(header)
@@ -442,7 +459,8 @@ export class Replication implements ReplicatedShards {
     link.hasDiskFailed = hasDiskFailed
     link.onHeader(header)
     if (header.kind !== BATCH_KINDS.lazy || link.backlog > 0 || this.#change.phase !== 'settled') this.#wake()
-    // A new link acknowledges nothing, and makes both members compare their copies again.
+    // If a record contradicts this node's state, the link is replaced. The batch then stays unacknowledged, and both
+    // members compare their copies again.
     const isLazy = header.kind === BATCH_KINDS.lazy
     for (const record of records) if (!this.#onRecord(link, record, isLazy)) return void this.#replaceLink(link)
     const hasWrites = records.some(({ type }) => type === 'change')
@@ -504,7 +522,10 @@ export class Replication implements ReplicatedShards {
     this.local.checkInvariants(this.#timers.has(TIMERS.sweep))
   }
 
-  /** Starts the next view change. A member uses each number once, and joins a higher one that has the same members. */
+  /**
+   * Starts the next view change under a new number. If another member has proposed a higher number for the same
+   * members, this node adopts that number.
+   */
   #restart(digest: number = this.#change.digest, minNumber = 0): void {
     const wanted = Math.min(Math.max(minNumber, this.#highestProposal(digest)), this.#maxNumber)
     this.#change = new ViewChange(Math.max(this.#change.number + 1, wanted), digest)
@@ -578,7 +599,10 @@ export class Replication implements ReplicatedShards {
     this.#emit('progress')
   }
 
-  /** An owner gives a view up after `tenure` later ones, so the older ones can be forgotten. */
+  /**
+   * Adds a view under which owners may be writing. Old views are dropped, because an owner stops using a view after
+   * `TUNING.tenure` later ones.
+   */
   #activate(view: View): void {
     const views = this.#activeViews
     if (!views.some(({ digest }) => digest === view.digest))
@@ -591,7 +615,8 @@ export class Replication implements ReplicatedShards {
     const ownership = this.#ownership
     const { number, digest } = change
     const links = [...this.#links.values()]
-    // Other members may hear of this one only once its disk has its id. Otherwise they could wait for that id forever.
+    // Store this member's id before announcing it. Otherwise, after a crash, the other members could wait forever for
+    // an id that no disk has.
     if (this.#disk !== undefined && this.#disk.view === undefined) yield* this.#disk.record(this.#history)
     yield* until(() => ownership.isConfirmed)
     const storedIds = this.#disk?.ids ?? []
@@ -616,9 +641,12 @@ export class Replication implements ReplicatedShards {
   }
 
   /**
-   * Looks for the copies of missing members in the data directory, and waits for those on other hosts. That is needed if they
-   * have all copies of a shard. After a stop of all members or a pause it is always needed, because any of them may have stopped last
-   * (Skeen, "Determining the Last Process to Fail", 1985). Returns the outages with which the view goes on.
+   * Looks for the copies of missing members in the data directory, and waits for the members on other hosts. Returns
+   * the outages that remain.
+   *
+   * The wait is needed if the missing members have all copies of a shard. It is also needed after a pause, or after all
+   * members have stopped. Any missing owner may then have run last, and so have the newest data (Skeen, "Determining
+   * the Last Process to Fail", 1985).
    */
   *#awaitDisks({ present }: ViewChange, view: View, outages: Outages): Work<Outages> {
     const history = this.#history
@@ -633,22 +661,25 @@ export class Replication implements ReplicatedShards {
       yield* until(() => isBusy !== undefined)
       const hasTime = isExpected && this.#owner.elapsed() < since + this.#owner.graceMs
       const retryAt = this.#ticks + SEARCH_TICKS.waiting
-      // A copy on this host that may be newer than all others is awaited without a limit.
+      // There is no time limit while a process outside the view has a copy open on this host that may be the newest.
       isDone = !hasTime && !(isBusy && (isColdStart || mayBeOutdated))
       if (!isDone) yield* until(() => this.#ticks >= retryAt)
     }
     this.#waitingSince = undefined
-    // New members do not know whether a server that is still stopped has a copy.
+    // Keep tombstones, because a stopped server may return with a copy. Members without a history cannot rule that out.
     if (isExpected || (view.hasDisks && history.latest === 0)) this.keepTombstones(TOMBSTONE_MS)
-    // A member that has returned under its name without its copy has lost that.
+    // If a member has returned under the same name but without its stored copy, that copy is lost and no longer
+    // awaited.
     for (const { id, name } of away.flatMap(awaitedIn))
       if (view.members.some((member) => member.name === name && member.hasDisk)) history.exited.add(id)
     return away.length === 0 ? outages : history.outagesIn(present, false)
   }
 
   /**
-   * Reads the last recorded view from a majority. Its members had the whole history, so this node has it too if one of them
-   * is present. Otherwise no holder is present either. Returns whether the view change may go on.
+   * Reads the last recorded view from a majority of the voters. Returns whether the view change may continue.
+   *
+   * Every member of that view had the whole history. If one of them is present, this node has received the history from
+   * it. If none is present, no holder is present either, and all shards are unavailable.
    */
   *#readRegister(change: ViewChange, register: ViewRegister): Work<boolean> {
     for (;;) {
@@ -673,8 +704,8 @@ export class Replication implements ReplicatedShards {
   }
 
   /**
-   * Runs one phase of Paxos with the voters: without `members` the promise, and with them the acceptance. Returns what a
-   * majority has recorded, or starts the next view change if another view has taken the number.
+   * Runs one phase of Paxos with the voters: the promise phase if `members` is empty, and otherwise the accept phase.
+   * Returns what a majority has recorded. If another view has taken the number, starts the next view change instead.
    */
   *#writeRegister(
     change: ViewChange,
@@ -708,7 +739,7 @@ export class Replication implements ReplicatedShards {
       const isOutdated =
         this.#owner.register !== undefined &&
         (this.#history.hasReplaced(shard, self) || outages.isOutdated(shard, self))
-      // Only the owner can replace a failed backup.
+      // A former owner gives up a shard whose backup has failed, because only the new owner can replace that backup.
       if (isOutdated || (owner !== undefined && shard.backups.some(({ isClosed }) => isClosed))) primary.demote(shard)
       if (isOutdated) local.drop(shard)
       else owner?.send({ type: 'offer', shard: shard.id, offer: shard.copy })
@@ -740,7 +771,10 @@ export class Replication implements ReplicatedShards {
     this.#emit('awaiting')
   }
 
-  /** Returns whether the process of a member that is missing from the view change is running, and so has lost its copies. */
+  /**
+   * Returns whether a missing member's process is still running. The process has then closed the map, and so has
+   * discarded its copies.
+   */
   #hasClosed(instance: number): boolean {
     if (this.#owner.register === undefined) return false // it has left them on its disk
     return instance === this.#owner.instance || this.#ownership.hasAnswered(instance)
@@ -765,8 +799,8 @@ export class Replication implements ReplicatedShards {
   }
 
   /**
-   * Applies an owner's record to this node's backup. The backup need not compare versions, because the owner has already
-   * collected this copy, or has sent the copy itself.
+   * Applies an owner's record to this node's backup. The backup need not compare versions, because the owner has
+   * already collected this copy, or has sent the copy itself.
    */
   #store(link: Link, record: Extract<LinkRecord, { readonly shard: number }>, isLazy: boolean): boolean {
     const { local, primary } = this
@@ -823,7 +857,7 @@ export class Replication implements ReplicatedShards {
       if (link.onTick() >= STALLED_TICKS) this.#ownership.checkConnection(link.peer)
     this.#disk?.onTick()
     if (++this.#ticks % 10 !== 0) return
-    // A paused process may have ended since.
+    // Search the data directory again. A paused process that had a copy open may have exited since the last search.
     if (this.awaited.length > 0 && this.#change.phase === 'settled' && this.#ticks % SEARCH_TICKS.later === 0)
       this.#disk?.directory.search(this.#change.present, () => {})
     for (const { peer, isOverdue } of this.#ownership.awaited) if (isOverdue) this.#ownership.checkConnection(peer)

@@ -20,14 +20,16 @@ export interface KeyRequest {
   readonly batch: Uint8Array
 }
 
-/** The answer to a request. The body is a read's response, the outcomes of a write's operations, or a failure's error. */
+/**
+ * The answer to a request. The body is a read's response, the outcomes of a write's operations, or a failure's error.
+ */
 export interface Reply {
   /** One of the `STATUSES` in `wire.ts`. */
   readonly status: number
   readonly body: Uint8Array
 }
 
-/** All that one member has had for another during one callback. */
+/** The requests and replies that one member has produced for another during one event-loop callback. */
 export interface MapMessage {
   readonly tag: typeof MAP_TAGS.exchange
   readonly requests: readonly KeyRequest[]

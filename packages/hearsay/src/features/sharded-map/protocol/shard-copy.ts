@@ -18,7 +18,7 @@ const ENTRY_BYTES = 200
 export const INDEX_BYTES = 550
 /** The longest key that is received, in UTF-16 code units. */
 const MAX_KEY_LENGTH = 1024
-/** A copy remembers this many writers, and those that have written one of its entries. */
+/** A version vector keeps this many recent writers, and also every writer of an entry that still exists. */
 const RECENT_WRITERS = 8
 /** Values up to this size are kept as strings, which need a third of the memory of a small `Uint8Array`. */
 const MAX_PACKED_BYTES = 2048
@@ -27,12 +27,15 @@ const MAX_TTL_MS = 1e15
 const MAX_RECEIVED = { entries: 131_072, writers: 1024, results: 16_384 } as const
 
 /**
- * What a full map may do with an entry. It never evicts one that is `kept`. A session or a cached value is `unused` until a
- * client has read it, and then `used`.
+ * What a full map may do with an entry. It never evicts one that is `kept`. A session or a cached value is `unused`
+ * until a client has read it, and then `used`.
  */
 export const USES = { kept: 0, unused: 1, used: 2 } as const
 
-/** The time and the limits for decoding a copy. The limits keep rising, so that a value at a limit can still be exceeded. */
+/**
+ * The current time and the limits for decoding a copy. The limits rise over time, so a peer cannot block later writes
+ * by sending the highest allowed version.
+ */
 export interface Clock {
   /** The time from which TTLs count. */
   readonly now: number
@@ -51,7 +54,10 @@ export interface Stamp extends Dot {
   readonly view: number
 }
 
-/** Orders the copies of a shard that has one history. No clock decides between two owners. */
+/**
+ * Returns whether copy `a` is newer than copy `b`, for copies that cannot diverge. The view is compared first, so the
+ * order of two owners' writes never depends on their clocks.
+ */
 export function isNewer(a: Stamp, b: Stamp): boolean {
   return (a.view - b.view || a.version - b.version) > 0
 }
@@ -118,8 +124,8 @@ export class Entry implements Dot {
 }
 
 /**
- * The response to the latest operation in one slot of a client. A client has one operation per slot, so a higher sequence
- * number shows that it no longer needs the earlier result.
+ * The response to the latest operation in one slot of a client. A client has one operation per slot, so a higher
+ * sequence number shows that it no longer needs the earlier result.
  */
 export interface Result {
   readonly slot: number
@@ -138,7 +144,7 @@ export interface Change extends Stamp {
   readonly result: Result | undefined
 }
 
-/** Returns whether a change only marks a copy with a view. No disk needs that. */
+/** Returns whether a change only marks a copy with a view. Such a change is not written to the disk. */
 export function isMark({ entries, result }: Change): boolean {
   return entries.length === 0 && result === undefined
 }
@@ -147,8 +153,9 @@ export function isMark({ entries, result }: Change): boolean {
 export type Resolve = (ours: Entry, theirs: Entry) => Entry
 
 /**
- * A member's copy of one shard. A version vector records which changes it has seen, so a key that it lacks was deleted if
- * the vector covers the key's entry (Bieniusa et al., "An optimized conflict-free replicated set", 2012).
+ * A member's copy of one shard. A version vector records which changes the copy has seen. If the copy has seen the
+ * write of a key but lacks the key, the key was deleted (Bieniusa et al., "An optimized conflict-free replicated set",
+ * 2012).
  */
 export class ShardCopy implements Stamp {
   view = 0
@@ -306,9 +313,9 @@ export class ShardCopy implements Stamp {
   }
 
   /**
-   * Returns whether this copy lacks another copy's entry because it has removed that entry. If the entry is as old as the writers
-   * that this copy has forgotten, the vector cannot tell. A session or a cached value then counts as removed, because evicting one
-   * does less harm than undoing a logout.
+   * Returns whether this copy lacks another copy's entry because it has removed that entry. If the entry is as old as
+   * the writers that this copy has forgotten, the vector cannot tell. A session or a cached value then counts as
+   * removed, because evicting one does less harm than undoing a logout.
    */
   #hasRemoved(entry: Entry): boolean {
     if (entry.use === USES.kept || this.#indexOf(entry.writer) >= 0) return this.covers(entry)
@@ -357,7 +364,10 @@ export class ShardCopy implements Stamp {
   }
 }
 
-/** Returns the approximate memory of an entry, in bytes. Tombstones have a limit of their own, so that a deletion makes room. */
+/**
+ * Returns the approximate memory of an entry, in bytes. Tombstones have a limit of their own, so that a deletion makes
+ * room.
+ */
 export function sizeOf(key: string, entry: Pick<Entry, 'isTombstone' | 'length'> | undefined): number {
   return entry === undefined || entry.isTombstone ? 0 : ENTRY_BYTES + key.length + entry.length
 }
@@ -419,8 +429,8 @@ export function readChange(from: ByteReader, clock: Clock): Change {
 }
 
 /**
- * Writes 0 for no entry, 1 for a tombstone, 2 for a final one, or else the length plus 3. An entry continues with its TTL
- * plus 1, or 0. Its use follows, and unless it is `kept`, for how long it has been idle.
+ * Writes 0 for no entry, 1 for a tombstone, 2 for a final one, or else the length plus 3. An entry continues with its
+ * TTL plus 1, or 0. Its use follows, and unless it is `kept`, for how long it has been idle.
  */
 function writeValue(into: ByteWriter, entry: Entry | undefined, now: number): void {
   if (entry === undefined) return into.integer(0)

@@ -14,7 +14,7 @@ import {
   withIndex,
 } from './shard-copy.ts'
 
-/** The most results that a member keeps. Each stands for one operation that some client has had in flight at once. */
+/** The most results that a member keeps for retries. A client needs one result per concurrent write. */
 const MAX_RESULTS = 1_000_000
 /** The most memory that the responses in those results have together, in bytes. */
 const MAX_RESPONSE_BYTES = 64 * 1024 * 1024
@@ -51,7 +51,7 @@ export interface Write extends SentWrite {
 export class Shard {
   readonly id: number
   state: 'backup' | 'fetching' | 'unavailable' | 'serving' = 'backup'
-  /** On the owner, it has only the committed writes. */
+  /** The shard's entries. On the owner, they include only the committed writes. */
   copy: ShardCopy = new ShardCopy()
   /** The number of the view in which the copy has come to this member. */
   receivedIn: number
@@ -62,9 +62,11 @@ export class Shard {
   /** On the owner: the other members that have a copy. Each gets every change, so no copy in a view is outdated. */
   backups: readonly Link[] = NO_LINKS
   pending: Write[] | undefined
-  /** On the owner: whether all holders have the copy. After a takeover, it may have writes that a crash can still undo. */
+  /**
+   * On the owner: whether all holders have the copy. After a takeover, it may have writes that a crash can still undo.
+   */
   isCommitted = true
-  /** The id under which this member writes. It is valid for as long as the copy descends from those writes. */
+  /** This member's writer id in the version vector. It is reset whenever the copy may lose this member's writes. */
   writer: number | undefined
   /** The last pending write of each key, and of each client's slot. */
   #lastWrites: Map<string | number, Write> | undefined

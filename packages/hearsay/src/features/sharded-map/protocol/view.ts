@@ -31,12 +31,12 @@ export interface ViewMember extends Replica, Candidate {
 /** The members of a ring at one time, and so the holders of each shard. */
 export class View implements Ballot {
   readonly number: number
-  /** Equal on two members if they know the same versions of the same members. */
+  /** A hash of the members. Two nodes compute the same digest if they know the same versions of the same members. */
   readonly digest: number
   readonly members: readonly ViewMember[]
   readonly placement: Placement<ViewMember>
   readonly hasDisks: boolean
-  /** A request asks for the holders of its shard several times. */
+  /** Caches the last result of `holdersOf()`, because one request asks for the same shard several times. */
   #last: { readonly shard: number; readonly holders: readonly ViewMember[] } | undefined
 
   constructor({ number, digest }: Ballot, members: readonly ViewMember[]) {
@@ -52,8 +52,8 @@ export class View implements Ballot {
   }
 
   /**
-   * Returns a shard's owner and its backups. Each backup is the highest-ranking member in another zone, or else on another
-   * host, or else anywhere.
+   * Returns a shard's owner and its backups. Each backup is the highest-ranking member in another zone, or else on
+   * another host, or else anywhere.
    */
   holdersOf(shard: number): readonly ViewMember[] {
     if (this.#last?.shard === shard) return this.#last.holders

@@ -10,18 +10,21 @@ export const TUNING: Record<Limit, number> = {
   diskBatchBytes: 2 * 1024 * 1024,
   /** What a record on the disk is assumed to cost besides its content. It is one page. */
   diskRecordBytes: 4096,
-  /** The work of one turn of the event loop. One unit ranks one member for one shard. */
+  /** The budget of work per turn of the event loop. One unit is the cost of ranking one member for one shard. */
   stepCost: 4096,
   /** How many shards are fetched or restored at once. */
   restoring: 256,
-  /** After this many changes of the owners without a takeover, all shards wait for the next one. */
+  /** If the placement changes this often without a takeover, an owner stops serving until its next takeover. */
   tenure: 64,
 }
 
 /** The value that {@link Work} yields to wait for the next input. */
 export const WAIT = -1
 
-/** Long work, as a cursor. It yields the cost of each step, or {@link WAIT}, and can be abandoned at any of them. */
+/**
+ * A long task, split into steps by a generator. It yields the cost of each step, or {@link WAIT}. The caller can
+ * abandon the task at any yield.
+ */
 export type Work<R = void> = Generator<number, R, void>
 
 /** Waits for a condition. */

@@ -35,7 +35,7 @@ const RUMOR = { fanout: 2, ticks: 8 }
 const MAX_IDLE_MS = 1e14
 /** The maximum number of concurrent requests that fetch a list of departed publishers from another member. */
 const MAX_PULLS = 3
-/** How many members a node asks after it was away. Others may have been away with it, and learn while it is asking. */
+/** How many members a node asks for missed departures after it was away. Some of them may have been away too. */
 const CATCH_UP_PEERS = 32
 
 /** Another node that publishes, or has published. */
@@ -210,8 +210,8 @@ export class PublisherTable {
   }
 
   /**
-   * Passes on the tombstones before this node leaves, because a successor may not have asked for them yet. The topics of the
-   * live publishers follow, because one that has just crashed sends no hello to the successor.
+   * Sends peers the departed publishers before this node leaves, because a new member may not have asked for them yet.
+   * Also sends the topics of the live publishers, because a publisher that has just crashed cannot announce them.
    */
   handOff(): void {
     const { peers, router } = this.#context
@@ -237,7 +237,7 @@ export class PublisherTable {
     }
     const oldest = departures.at(-1)
     if (kind !== 'truncated' || oldest === undefined || isNews[0] !== true) return
-    // A member that got these as rumors would no longer notice that it has missed older ones too.
+    // Do not gossip departures from a truncated list. A recipient would not notice that it has missed older ones too.
     for (const { publisher } of departures.filter((_, i) => isNews.at(-1 - i)))
       this.#rumors.delete(this.#all.get(publisher) as RemotePublisher)
     this.#isTruncated = true

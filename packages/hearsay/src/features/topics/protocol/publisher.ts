@@ -586,7 +586,7 @@ export class Publisher {
     this.#topics = this.#topics.length < MAX_FILTER_HASHES ? [...this.#topics, hash] : undefined
     if (this.#version === 0) return this.discover()
     this.#version++
-    // The others are notified with the next batch, which a process that exits now never sends.
+    // Notify a few members now. The others are notified with the next batch, which is lost if the process exits first.
     for (const peer of this.#context.peers.sample(WITNESSES)) {
       const member = this.#members.get(peer)
       if (member !== undefined) this.#greet(member)

@@ -15,7 +15,10 @@ export interface Outcome {
 export interface StartupOptions {
   /** This node's address. */
   readonly self: string
-  /** The entries of `join`. A source that announces this node finds the others, and may make it a seed. */
+  /**
+   * The entries of `join`. `isAnnounced` marks a source through which this node announces itself to other nodes.
+   * `listsSelf` marks a source that makes this node a seed.
+   */
   readonly seeds: readonly { readonly text: string; readonly isAnnounced: boolean; readonly listsSelf: boolean }[]
   /** The members of the snapshot: their addresses by name. */
   readonly former: ReadonlyMap<string, string>
@@ -26,7 +29,7 @@ export interface StartupOptions {
   readonly swim: Pick<SwimOptions, 'pauseToleranceMs' | 'probeIntervalMs'>
 }
 
-/** The world around `Startup` and `SeedWatcher`. No method calls back before it has returned. */
+/** The clock and the I/O that `Startup` and `SeedWatcher` use. No method calls back synchronously. */
 export interface StartupEnv {
   /** A monotonic clock that stands still while the process is paused and cannot respond. */
   now(): number
@@ -44,7 +47,10 @@ export interface StartupEnv {
   rejoin(address: string): void
   /** Exchanges member lists with a member, by default a random one. */
   sync(address?: string): void
-  /** Pings an address. If it answers, calls `SeedWatcher.onAnswer()`, and joins it unless it lists this node. */
+  /**
+   * Pings an address, and calls `SeedWatcher.onAnswer()` if a node answers. Also joins that node, unless its member
+   * list already has this node.
+   */
   probe(address: string): void
   invite(address: string, name: string): void
   onSeedsTried(): void
@@ -52,13 +58,14 @@ export interface StartupEnv {
   onReady(hasFounded: boolean): void
   /** Called with the former members that a restart of the whole cluster has not brought back. */
   onMissing(members: readonly (readonly [name: string, address: string])[]): void
-  /** Called when all seeds have been tried again, and the node has waited for long enough to say why. */
+  /** Called after a round of attempts, once the node has waited long enough to warn about its seeds. */
   onStalled(): void
 }
 
 /**
- * Returns how long a node waits before it starts a cluster. A member that is looking for the node may be paused for the whole
- * tolerance, and then needs a tick and a round trip.
+ * Returns the grace period: how long a node waits before it starts a cluster. The period lets a running cluster find
+ * the node first. A member of that cluster may be paused for all of `pauseToleranceMs`, and then needs a tick and a
+ * round trip.
  */
 export function graceOf({ pauseToleranceMs, probeIntervalMs }: StartupOptions['swim']): number {
   return Math.max(pauseToleranceMs, probeIntervalMs) + probeIntervalMs

@@ -10,7 +10,7 @@ const BATCH = 3
 const MAX_RETRY_MS = { alone: 15_000, member: 30_000 } as const
 /** How many members look for a missing seed per tick, on average: while a restart is likely, and later. */
 const WATCHERS = { recent: 8, later: 3, recentMs: 300_000 } as const
-/** For how long the members that have left are invited back, and how many of the latest. */
+/** Members that have left are invited back for `forMs`. Only the latest `max` of them are remembered. */
 const DEPARTED = { forMs: 120_000, max: 8 } as const
 
 /** The result of the latest lookup of a seed. */
@@ -30,7 +30,9 @@ export interface SeedWatcherOwner {
   onProgress(): void
 }
 
-/** Keeps joining a node's seeds and its former members, and looks for seeds that restart, for as long as the node runs. */
+/**
+ * Keeps joining a node's seeds and its former members, and looks for seeds that restart, for as long as the node runs.
+ */
 export class SeedWatcher {
   readonly #env: StartupEnv
   readonly #options: StartupOptions
@@ -40,9 +42,12 @@ export class SeedWatcher {
   readonly #timers: Timers<'retry' | 'watch'>
   readonly #lookups: Lookup[]
   readonly #outcomes = new Map<string, Outcome>()
-  /** When the oldest join of an address began that has not ended. */
+  /** For each address: when its oldest unfinished join began. */
   readonly #joiningSince = new Map<string, number>()
-  /** When a member last answered at an address. A seed behind NAT or a load balancer is never a member's address. */
+  /**
+   * When a member last answered at each address. The member list cannot show that a seed behind NAT or a load balancer
+   * is running, because no member has the seed's address.
+   */
   readonly #answeredAt = new Map<string, number>()
   /** The former members' addresses, in the order in which they will be tried. */
   readonly #former: string[]
@@ -73,7 +78,7 @@ export class SeedWatcher {
     const outcomeAt = (address: string): Outcome => {
       const status = address === self ? 'self' : this.#env.isAlive(address) && 'member'
       const last = this.#outcomes.get(address) ?? pending(address)
-      // A seed has gone silent if its join is overdue, even if it has refused one before, or gossip says that it is alive.
+      // An overdue join overrides older evidence, such as a refused connection or gossip that the seed is alive.
       const isOverdue = !this.#owner.hasCluster && (this.#joiningSince.get(address) ?? Infinity) < overdueAt
       if (isOverdue && (status || last.status === 'absent')) return pending(address)
       return status ? { address, status } : last
@@ -155,7 +160,7 @@ export class SeedWatcher {
   onOutcome(outcome: Outcome, startedAt: number): void {
     const { address, status } = outcome
     this.#joiningSince.delete(address)
-    // A cluster that has refused this node's key is still there while that seed is down.
+    // A `locked` seed stays `locked` while it is down, because the cluster that refused this node's key may still run.
     if ((status !== 'silent' && status !== 'absent') || this.#outcomes.get(address)?.status !== 'locked')
       this.#outcomes.set(address, outcome)
     if (status === 'member' || status === 'self') this.#answeredAt.set(address, startedAt)
@@ -186,13 +191,14 @@ export class SeedWatcher {
     this.#lostAt = this.#env.now()
     this.#watch()
     if (this.#owner.hasCluster) return
-    // A seed that was waiting too may have found the cluster just before it went silent.
+    // Forget the old outcomes of seeds that are not alive, and try them again. A seed that was also waiting may have
+    // joined a cluster just before it went silent.
     for (const { address, status } of this.#outcomes.values())
       if ((status === 'member' || status === 'absent') && !this.#env.isAlive(address) && this.#outcomes.delete(address))
         this.retrySoon()
   }
 
-  /** A seed can crash and restart before any probe of the failure detector reaches it. */
+  /** Treats a seed as missing when its connection breaks. A seed can restart before the failure detector notices. */
   onConnectionLost(address: string): void {
     if (!this.#isListed(address)) return
     this.#disconnected.add(address)
@@ -221,7 +227,10 @@ export class SeedWatcher {
       this.#timers.set('watch', this.#tickMs, () => this.#onTick())
   }
 
-  /** Pings are cheaper than rounds. The ticks end when all seeds are members, and no member has left. */
+  /**
+   * Pings missing seeds, which is cheaper than a round of joins. The ticks stop once all seeds are members, and no
+   * departed member is left to invite.
+   */
   #onTick(): void {
     const env = this.#env
     const now = env.now()
@@ -239,7 +248,8 @@ export class SeedWatcher {
     this.#departed = this.#departed.filter(({ until }) => until > now)
     if (rank < WATCHERS.later) for (const { name, address } of this.#departed) env.invite(address, name)
     if (rank < (isRecent ? WATCHERS.recent : WATCHERS.later)) {
-      // A seed may return at a new address. That is worth a lookup per tick only while it is likely, or no other seed runs.
+      // A seed may return at a new address, so its name is resolved again. To limit lookups, that happens only soon
+      // after a member was lost, or while no seed is running.
       if (isRecent || missing.length === watched.length)
         for (const { seed } of sampleItems(missing, BATCH, this.#random)) env.lookUp(seed, 'watch')
       for (const address of sampleItems(absent, BATCH, this.#random)) env.probe(address)
@@ -247,7 +257,10 @@ export class SeedWatcher {
     if (missing.length + absent.length + this.#departed.length > 0) this.#watch()
   }
 
-  /** A member that has left may still answer for a while, so only a later answer shows that a seed is staying. */
+  /**
+   * Returns the seeds to watch, each with its addresses at which no member is running. An answer shortly after the loss
+   * of a member is ignored, because a member that has left may still answer for a while.
+   */
   #watchedSeeds(): { seed: number; isRunning: boolean; absent: string[] }[] {
     const { self, seeds, swim } = this.#options
     const leftAt = this.#lostAt + 3 * graceOf(swim)

@@ -14,9 +14,12 @@ const TRANSITIONS: Readonly<Record<State, readonly State[]>> = {
 const MAX_CHAIN = 8
 /** The most waiting peers that a node remembers. */
 const MAX_WAITING = 1024
-/** The most polls that a node makes without seeing a chain grow, and their number per tick. Each carries a member list. */
+/**
+ * A node polls its seeds at most this often per tick, and stops after this many polls in which no distance has grown.
+ * Polls are limited because each carries a member list.
+ */
 const POLLS = 10
-/** The longest silence of a seed that a starting node waits out. */
+/** How long a starting node waits for a silent seed. */
 const SEED_TIMEOUT_MS = 30_000
 
 /** Decides whether a node joins a cluster, waits, or starts one. See README.md. */
@@ -26,7 +29,7 @@ export class Startup implements SeedWatcherOwner {
   rival: string | undefined
   /** Whether any seed has been a member. */
   hasMetSeed = false
-  /** Whether this node has started its cluster without a seed that is still silent, and so may be running another. */
+  /** Whether this node started its cluster without a seed that is still silent. That seed may be in another cluster. */
   mayBeSplit = false
   readonly seeds: SeedWatcher
   readonly #env: StartupEnv
@@ -64,14 +67,18 @@ export class Startup implements SeedWatcherOwner {
   }
 
   /**
-   * The length of the chain of seeds from this node to a ready one. It is 0 in a cluster, and 1 if this node is a seed or
-   * cannot reach its seeds. Otherwise it is 1 more than the lowest among its seeds, so it never stops rising in a cycle.
+   * The length of the chain of seeds from this node to a ready node. It is 0 for a node in a cluster. It is 1 for a
+   * seed, and for a node that cannot reach its seeds. Otherwise it is the lowest distance among the node's seeds, plus
+   * 1. If nodes wait for each other in a cycle, their distances keep rising, which reveals the cycle.
    */
   get distance(): number {
     return this.hasCluster ? 0 : this.#judge().distance
   }
 
-  /** If only silent seeds keep this node from starting a cluster: for how much longer, in milliseconds. Otherwise 0. */
+  /**
+   * The milliseconds until this node starts a cluster without its silent seeds. It is 0 unless silent seeds are the
+   * only obstacle.
+   */
   get startsInMs(): number {
     if (this.hasCluster || this.#judge(false).mayStart || !this.#judge(true).mayStart) return 0
     return Math.max(1, this.#startedAt + SEED_TIMEOUT_MS + 4 * this.#tickMs - this.#env.now())
@@ -79,7 +86,8 @@ export class Startup implements SeedWatcherOwner {
 
   start(): void {
     const { seeds, former, graceMs } = this.#options
-    // The grace period follows, and ends four ticks after the timeout. A seed that returns just in time needs those to answer.
+    // This timer fires early, so that the grace period after it ends four ticks after `SEED_TIMEOUT_MS`. A seed that
+    // returns just before the timeout needs those ticks to answer.
     this.#timers.set('silence', Math.max(0, SEED_TIMEOUT_MS + 4 * this.#tickMs - graceMs), () => this.#update())
     if (seeds.length + former.size > 0) this.seeds.retry()
     if (former.size > 0) this.#timers.set('former', this.#tickMs, () => this.#update())
@@ -140,7 +148,10 @@ export class Startup implements SeedWatcherOwner {
     this.#update()
   }
 
-  /** A probe or an invitation shows that a cluster is running, however long the join with its sender takes. */
+  /**
+   * Restarts the grace period. Call it on a probe or an invitation, which shows that a cluster is running. This node
+   * must not start another cluster while it joins the sender.
+   */
   onFound(): void {
     this.#candidateSince = this.#env.now()
   }
@@ -156,7 +167,7 @@ export class Startup implements SeedWatcherOwner {
     this.seeds.forget(name, address)
     this.mayBeSplit &&= this.seeds.outcomes.some(mayHideCluster)
     if (this.state === 'ready' || this.#timers.has('member')) return
-    // The member's list normally arrives with it. If it has only been heard of, this node asks.
+    // A new member normally sends its member list. If this node has only heard of the member, it asks for a list.
     this.#timers.set('member', this.#tickMs, () => {
       if (!this.hasCluster) this.#env.sync()
       this.onJoined()
@@ -234,7 +245,8 @@ export class Startup implements SeedWatcherOwner {
     this.#env.onReady(hasFounded)
     for (const address of this.#waiting.keys()) this.#env.sync(address)
     this.#waiting.clear()
-    // A running cluster knows better than the snapshot who is missing.
+    // Report the snapshot's missing members only after a restart of the whole cluster. A running cluster has newer
+    // information than the snapshot.
     if (former.size === 0 || !(hasFounded || this.#isColdStart)) return
     const missing = () => [...former].filter(([name]) => !this.#returned.has(name))
     this.#timers.set('former', graceOf(swim), () => this.#env.onMissing(missing()))

@@ -352,7 +352,8 @@ export abstract class Escrow implements CrdtHooks<EscrowLedger> {
   #answerRequests(before: EscrowAccount): EscrowAccount {
     if (before.isLeaving) return before // a request may be older than its sender's crash, so only volunteers get units
     const { state, replica: self } = this.context
-    // Units that have just arrived stay for the caller's retry. Replicas that poll would otherwise pass the last ones around forever.
+    // Units that have just arrived are reserved for the local caller's retry. Otherwise replicas that poll would pass
+    // the last units around forever.
     const kept = Math.abs(this.context.clock.wallMs - this.#receivedAtMs) < REQUEST_TIMEOUT_MS ? before.demand : 0
     let account = before
     for (const requester of this.#answered.keys()) if (!state.accounts.has(requester)) this.#answered.delete(requester)

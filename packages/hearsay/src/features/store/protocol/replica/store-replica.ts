@@ -105,7 +105,10 @@ export class StoreReplica implements Layer<StoreMessage> {
   readonly #conditions = new ConditionWaiters()
   /** The action to run when the flush timer fires. Set by `#deferByTimer`. */
   #deferred = (): void => {}
-  /** The peers that have asked this replica to pull. They may hold the only copies, so their records are pushed on. */
+  /**
+   * The peers that have asked this replica to pull their records. They may hold the only copies, so this replica also
+   * pushes those records to other peers.
+   */
   readonly #handingOver = new Set<PeerId>()
   #settledAt: number
   #isExpiring = false
