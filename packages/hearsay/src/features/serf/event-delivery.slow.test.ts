@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import type { HearsayNode } from '../../index.ts'
+import type { HearsayNode, NodeOptions } from '../../index.ts'
 import { virtualNetwork } from '../../testing/index.ts'
 
 function record(node: HearsayNode, seen: string[] = []): string[] {
@@ -122,5 +122,67 @@ describe('a node that restarts with a snapshot', () => {
     y.sendEvent('v3')
     await net.advance(1000)
     expect(seen).toEqual(['v1', 'v2', 'v3'])
+  })
+})
+
+describe('a node with a slow listener', () => {
+  /** Three members. Each event takes the member `slow` 50 ms, so a full event buffer takes it 25 seconds. */
+  async function cluster(options: NodeOptions = {}) {
+    const net = virtualNetwork({ seed: 1 })
+    const a = await net.createNode({ name: 'a' })
+    const b = await net.createNode({ name: 'b', join: 'a' })
+    const slow = await net.createNode({ name: 'slow', join: 'a', ...options })
+    await net.advance(3000)
+    slow.on('event', () => net.block(slow, 50))
+    const recordSuspects = (): string[] => {
+      const suspects: string[] = []
+      for (const node of [a, b, slow]) node.on('suspect', ({ name }) => suspects.push(name))
+      return suspects
+    }
+    return { net, a, b, slow, seen: record(slow), recordSuspects }
+  }
+
+  /** Returns once `slow` has begun to deliver the 500 events that it missed in a partition. */
+  async function healed(options?: NodeOptions) {
+    const running = await cluster(options)
+    const { net, a, b, slow, seen } = running
+    const heal = net.partition([a, b], [slow])
+    await net.advance(20_000)
+    const names = Array.from({ length: 500 }, (_, i) => `e${i}`)
+    for (const name of names) a.sendEvent(name)
+    await net.advance(120_000)
+    heal()
+    await net.until(() => seen.length > 0, 60_000)
+    return { ...running, names }
+  }
+
+  describe.each([{}, { snapshot: '/snapshot' }])('and the options %j', (options) => {
+    it('keeps answering probes while it delivers the events that it missed', async () => {
+      const { net, seen, names, recordSuspects } = await healed(options)
+      const suspects = recordSuspects()
+      await net.advance(60_000)
+      expect(suspects).toEqual([])
+      expect(seen).toEqual(names)
+    })
+
+    it('keeps answering probes in a long flood, counts what it drops, and then catches up', async () => {
+      const { net, a, slow, seen, recordSuspects } = await cluster(options)
+      const suspects = recordSuspects()
+      const stop = net.setInterval(() => a.sendEvent('flood'), 20)
+      await net.advance(100_000)
+      stop()
+      await net.advance(90_000)
+      a.sendEvent('last')
+      await net.advance(1000)
+      expect(suspects).toEqual([])
+      expect(seen.at(-1)).toBe('last')
+      expect(slow.stats().dropped).toHaveProperty('ERR_OVERLOADED')
+    })
+
+    it('delivers the waiting events before it closes', async () => {
+      const { net, slow, seen, names } = await healed(options)
+      await net.settle(slow.close())
+      expect(seen).toEqual(names)
+    })
   })
 })

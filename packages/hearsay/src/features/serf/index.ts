@@ -5,6 +5,7 @@ import { type CoordinateRejectedEvent, Coordinates } from '../../membership/coor
 import { SERF_TAGS, type UserEvent } from '../../membership/serf/messages.ts'
 import { MAX_NAME_BYTES } from '../../membership/swim/limits.ts'
 import type { Plugin, PluginContext } from '../../node/plugin.ts'
+import { EventBacklog } from './event-backlog.ts'
 import { EventSender } from './event-sender.ts'
 import { NameConflicts } from './name-conflicts.ts'
 import { queryEngine } from './query-engine.ts'
@@ -37,11 +38,12 @@ function setup(context: PluginContext<SerfPluginEvent, SerfStats>): SerfApi {
   const coordinates = mountCoordinates(context)
   const pendingRemovals = new Set<() => void>()
   const sender = new EventSender(context)
+  const backlog = new EventBacklog(context)
   new NameConflicts(context, queries).listen()
   queries.onQuery((query) => context.emit({ type: 'query', query }))
   membership.serf.on('user-event', ({ name, payload, ltime, coalesce }) => {
     const event = { name, payload: copyPayload(payload), ltime, coalesce } // the layer finds duplicates by payload
-    log.record(ltime, () => context.emit({ type: 'event', event }))
+    log.record(ltime, () => backlog.add(() => context.emit({ type: 'event', event })))
   })
   context.stats(() => ({ coordinateResets: coordinates?.resets ?? 0 }))
   context.hook('close', () => {
