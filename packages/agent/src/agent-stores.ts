@@ -126,7 +126,10 @@ export class AgentStores {
     for (const { code, message } of this.#damaged.values()) warn({ code, message })
   }
 
-  /** A damaged store must not take DNS and the other stores down with it. Each request tries to open it again. */
+  /**
+   * Records a damaged store as a finding instead of throwing, because one store must not take DNS and the other stores
+   * down. Each later request for the store tries to open it again.
+   */
   #reportDamage(name: string, error: unknown): void {
     if (!(error instanceof HearsayError) || error.code !== 'ERR_CORRUPT') throw error
     const advice = `Restore its folder or move it out of the data directory, and then run "hearsay store ls --store ${name}" to open it`
@@ -157,7 +160,10 @@ export class AgentStores {
     return this.#use(name ?? this.defaultName, (store) => action(store))
   }
 
-  /** Call it before each write. @throws {HearsayError} `ERR_NO_QUORUM` or `ERR_UNAVAILABLE`, but only in a visitor. */
+  /**
+   * Call this before each write. It checks only in a visitor (a node that joins briefly to run a command).
+   * @throws {HearsayError} `ERR_NO_QUORUM` or `ERR_UNAVAILABLE`, but only in a visitor.
+   */
   assertMayWrite({ name }: ReplicatedStore): Promise<void> {
     return assertMayWrite(this.#node, name)
   }

@@ -577,7 +577,8 @@ async function startAgent(options: AgentOptions, plugins: AnyPlugin[], lock: Dat
   })
   const agent = new Agent(options, node, log, saved, lock, wan)
   try {
-    // Otherwise there is no await, so that the node's first message announces the services.
+    // `claiming` is undefined unless the node must join before it uses the data directory. Without it, the start does
+    // not wait, so that the node's first message already announces the services.
     const claiming = (node as { claimFolder?(): Promise<void> | undefined }).claimFolder?.()
     if (claiming !== undefined)
       log.info({ dataDir }, 'waiting to join, because the data directory was written with other seeds, keys or label')

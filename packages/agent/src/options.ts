@@ -211,6 +211,6 @@ export function toNodeOptions(
     ...kubernetesPlugins(kubernetes),
     ...ownPlugins,
   ] as unknown as AgentPlugins
-  // Agents cannot share a configuration, because it has an HTTP port.
+  // An agent needs only one gossip port. Several agents cannot share a configuration, because their HTTP ports clash.
   return { ...nodeOptions, plugins, insecure: insecureGossip, portCount: 1 }
 }

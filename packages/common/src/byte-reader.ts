@@ -101,8 +101,8 @@ export class ByteReader {
   }
 
   /**
-   * @internal Reads `length` bytes if they are a short ASCII string, and otherwise nothing. A string that repeats, such
-   *   as a property name, is allocated only once.
+   * @internal Reads `length` bytes as a short ASCII string. If they are too long or not ASCII, consumes nothing and
+   *   returns undefined. Recent strings are cached, so that a repeated property name is allocated only once.
    */
   shortAscii(length: number): string | undefined {
     const { at } = this.#reader

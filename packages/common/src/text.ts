@@ -91,8 +91,8 @@ export function parseDuration(text: string, unit: DurationUnit): number | undefi
 }
 
 /**
- * Returns an equal string that refers to no longer one. V8 keeps all of a request's header in memory for as long as a part
- * that was cut from it.
+ * Copies a string, so that a substring does not keep its source in memory. For example, V8 retains a whole request
+ * header for as long as any substring of the header is in use.
  */
 export function copyString(text: string): string {
   return ` ${text}`.slice(1)

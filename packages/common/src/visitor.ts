@@ -4,7 +4,10 @@
  */
 export const VISITOR_PREFIX = 'hearsay-visitor-'
 
-/** The rpc methods for what a visitor cannot learn or do by joining. Their responses are JSON. */
+/**
+ * The rpc methods through which a visitor (a node that joins only briefly) asks members for their state, or asks them
+ * to recover their quorum. The responses are JSON.
+ */
 export const VISITOR_METHODS = {
   node: 'hearsay.node.describe',
   stores: 'hearsay.stores.describe',

@@ -30,11 +30,12 @@ export function exitOnClosedOutput(): void {
     process.exit(error.code === 'EPIPE' ? EXIT.ok : EXIT.failed)
   })
   process.stderr.on('error', () => {}) // the exit code still tells what happened
-  // After a stat of a pipe or socket without `bigint`, Node.js resolves the next import without following its symbolic
-  // links, and a linked CommonJS package then has no exports.
+  // `bigint` works around a Node.js bug. After a stat of a pipe or socket without `bigint`, Node.js resolves the next
+  // import without following symbolic links. A linked CommonJS package then has no exports.
   const devices = [0, 1, 2].filter((fd) => fstatSync(fd, { bigint: true }).isCharacterDevice())
   process.on('exit', () => {
-    // Node.js crashes when it restores the settings of a terminal that has hung up.
+    // Replace each terminal that has hung up with the null device, because Node.js would crash at exit when it restores
+    // that terminal's settings.
     for (const fd of devices.filter((device) => !isatty(device))) {
       closeSync(fd)
       openSync(devNull, 'r+') // takes the descriptor's number

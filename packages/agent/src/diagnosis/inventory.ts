@@ -66,7 +66,8 @@ export async function surveyStores(node: HearsayNode, only = ''): Promise<Cluste
 }
 
 /**
- * A visitor has no vote, so the members' partition policy decides whether it may write.
+ * Checks whether a visitor (a node that joins briefly to run a command) may write to a store. A visitor has no vote in
+ * the quorum, so it asks the members whether their partition policy has made the store read-only.
  * @throws {HearsayError} `ERR_NO_QUORUM`, or `ERR_UNAVAILABLE` if no member with the store has answered.
  */
 export async function assertMayWrite(node: HearsayNode, store: string): Promise<void> {
@@ -80,7 +81,8 @@ export async function assertMayWrite(node: HearsayNode, store: string): Promise<
 }
 
 /**
- * Has the members do for a visitor what an agent does itself.
+ * Asks the members to run `bootstrap` or `forget-missing`, and combines their results. An agent runs these actions on
+ * its own node. A visitor (a node that joins briefly to run a command) has no vote, so it must ask the members.
  * @throws {HearsayError} `ERR_OUTCOME_UNKNOWN` if a member has not answered.
  */
 export async function recoverMembers(

@@ -74,7 +74,10 @@ export async function explainMember(
   }
 }
 
-/** A visitor has not seen what happened before it joined, so it takes the history from a member. */
+/**
+ * Returns a member and its history. A visitor (a node that joins briefly to run a command) asks other members for both,
+ * because it has not seen what happened before it joined.
+ */
 async function lookUp(
   node: HearsayNode,
   name: string,

@@ -98,7 +98,7 @@ export class Resolver {
           reason: `the name does not end in .${domain}, and hearsay does not forward queries`,
         }
       default: {
-        // For a parent, NXDOMAIN would mean that nothing exists below it either (RFC 8020).
+        // A parent of valid names gets NOERROR, because NXDOMAIN would mean that no name exists below it (RFC 8020).
         const status = parsed.kind === 'parent' ? 'NOERROR' : 'NXDOMAIN'
         return this.#negative(status, `expected [TAG.]NAME.service.${domain} or NAME.node.${domain}`)
       }

@@ -16,9 +16,9 @@ const METHOD = 'hearsay.agent.consul'
 /** The timeout of a forwarded request. A blocking query's wait time is added to it. */
 const TIMEOUT_MS = 15_000
 const CATALOG_RULES = ['service::read', 'node::read']
-/** The routes that a gateway serves without knowing the token. */
+/** The routes that a gateway can serve even if it does not know the client's token. */
 const CATALOG_PATH = /^\/v1\/(?:catalog|health|coordinate|status)\//
-/** The statuses that are an answer, and not a failure. */
+/** The HTTP statuses that report the result of a request. All other statuses mean that the request failed. */
 const RESULTS = [200, 404, 409]
 /** Replaces a token that this agent cannot decrypt, so that the request does not count as anonymous. */
 const UNKNOWN_TOKEN = 'unknown token'

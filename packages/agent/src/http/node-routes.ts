@@ -269,7 +269,8 @@ async function remove(agent: RouteTarget, body: unknown): Promise<RemoveResponse
   const { name, wan, ...options } = validate(removeBody, body)
   const pool = wan ? requireWan(agent.wan) : agent.node
   const isKnown = pool.member(name) !== undefined
-  // A visitor has not seen who failed before it joined.
+  // A visitor (a node that joins briefly to run a command) does not list the members that failed before it joined, so
+  // it asks the other members whether they know the name.
   const isReported = !isKnown && (await takeInventory(pool)).members.some((member) => member.name === name)
   await pool.remove(name, isReported ? { ...options, force: true } : options)
   return { schema: SCHEMA, removed: true, ...(!isKnown && !isReported && { unlisted: true }) }

@@ -25,7 +25,9 @@ class KvPeers {
   readonly #mismatches = new Map<string, { readonly message: string; readonly isRival: boolean }>()
   #timer: NodeJS.Timeout | undefined
   #neighbors = ''
-  /** Whether this agent has compared with all others since the members last changed. */
+  /**
+   * Whether this agent has compared its KV store's identity with every other agent's since the members last changed.
+   */
   #hasAskedAll = false
 
   constructor(context: PluginContext) {
@@ -54,7 +56,7 @@ class KvPeers {
     context.hook('close', () => clearInterval(this.#timer))
   }
 
-  /** An agent that has another strong store than this one. */
+  /** The name of an agent whose strong store is not the one that this agent uses. Undefined if none is known. */
   get rival(): string | undefined {
     return [...this.#mismatches].find(([, { isRival }]) => isRival)?.[0]
   }
@@ -160,7 +162,10 @@ export function kvPeers(): Plugin {
   }
 }
 
-/** Returns an agent that would grant the same locks as a node with the {@link kvPeers} plugin, from another store. */
+/**
+ * Returns the name of an agent that uses a different strong store than `node`, and could therefore grant the same locks
+ * a second time. `node` must have the {@link kvPeers} plugin.
+ */
 export function rivalOf(node: object): string | undefined {
   return (node as { readonly kvPeers: KvPeers }).kvPeers.rival
 }

@@ -74,7 +74,8 @@ export class LogOutput {
   #fill(): boolean {
     if (this.#unwritten.length > 0) return true
     const gap = this.dropped > this.#reported ? this.#describeGap(this.dropped - this.#reported) : ''
-    // Lines in the write buffer can no longer be dropped, so a reader, which may be slow, gets one at a time.
+    // A pipe or terminal gets one line at a time, because its reader may be slow, and lines can no longer be dropped
+    // once they are in the write buffer.
     const batch = this.#waiting.splice(0, this.#isFile ? Infinity : 1).join('')
     this.#unwritten = Buffer.from(gap + batch)
     this.#reported = this.dropped
@@ -85,8 +86,8 @@ export class LogOutput {
   /** Writes as many bytes as standard error accepts. Returns the error code if a write fails. */
   #writeNow(): string | undefined {
     try {
-      // Each time, because other processes that share the pipe or terminal can change the mode. It is never changed
-      // back, which could block another agent in the middle of its write.
+      // Set non-blocking mode before every write, because other processes that share the pipe or terminal can change
+      // the mode. Blocking mode is never restored, because that could block another agent in the middle of its write.
       const handle = Reflect.get(process.stderr, '_handle') as { setBlocking?(isBlocking: boolean): void } | undefined
       handle?.setBlocking?.(false)
       while (this.#fill()) this.#unwritten = this.#unwritten.subarray(writeSync(STDERR, this.#unwritten))

@@ -28,7 +28,7 @@ export function readDefinitions(settings: SettingsMap): Pick<ServiceOptions, 'se
 interface Entry {
   readonly key: string
   readonly document: { readonly json: string; readonly origin: string }
-  /** The entry's definitions, as in `service "web"`: itself, and then the checks in it. */
+  /** The labels of everything that the entry defines, such as `service "web"`: the entry itself, then its checks. */
   readonly ids: readonly string[]
   readonly checks: readonly Check[]
 }

@@ -64,7 +64,8 @@ export class RunningCheck {
   constructor(definition: Check, isConfigured: boolean, host: CheckHost, saved: SavedState | undefined) {
     const state = (saved ?? definition) as Partial<SavedState>
     const { status = 'critical', output = '', bootId = host.bootId, ttlEndsAt, listedUntil } = state
-    // The agent cannot run a TTL check itself, so a report stands until its TTL ends, as in Consul.
+    // A saved status is stale once `listedUntil` has passed. TTL checks are exempt, because the agent cannot run them
+    // itself. Their last report stays valid until its TTL ends, as in Consul.
     const isUnlisted = definition.type !== 'ttl' && (listedUntil ?? Infinity) <= monotonicMs()
     const isStale = bootId !== host.bootId || isUnlisted
     const hasExpired = definition.type === 'ttl' && (ttlEndsAt ?? Infinity) < monotonicMs()

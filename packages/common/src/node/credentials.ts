@@ -94,7 +94,10 @@ export function withCurrentAuthorities<T extends Pick<Credentials, 'ca' | 'conte
   }
 }
 
-/** A peer is verified only in its handshake, so all connections must be made again when a CA is removed. */
+/**
+ * Tracks the open TLS sockets, and closes them all when a CA is removed. That is necessary because a peer's certificate
+ * is verified only during the handshake.
+ */
 export class VerifiedSockets {
   readonly #sockets = new Set<Socket>()
   #authorities: readonly string[] = []

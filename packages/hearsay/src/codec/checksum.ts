@@ -3,7 +3,7 @@ import { crc32 } from './frame/crc32.ts'
 
 const CHECKSUM_BYTES = 4
 
-/** Returns a row for a disk: the bytes, followed by their CRC-32. */
+/** Returns `bytes` followed by their CRC-32, as a row to store on disk. */
 export function withChecksum(bytes: Uint8Array): Uint8Array {
   const row = new Uint8Array(bytes.length + CHECKSUM_BYTES)
   row.set(bytes)

@@ -93,7 +93,9 @@ class ProcessRegistry implements StartGate {
 
   async pass(): Promise<{ readonly isAddressNew: boolean }> {
     const { node, settings, membership, use } = this.#context
-    // With a private key, only the processes of this directory can be looking for this node.
+    // `isAddressNew` means that no running cluster can have this node as a seed. That holds if the node made its own
+    // key, because only this directory's processes have the key. It also holds if the directory records no other
+    // members.
     const isAddressNew = settings.isKeyPrivate === true || !readStamp(this.#context, this.#dataDir, STAMP)?.hasMembers
     await use(diskMonitor()).attempt('the data directory', this.#folder, () => this.#enter())
     // A process without seeds uses the other registered processes as its seeds. Otherwise it would start a cluster

@@ -52,8 +52,8 @@ export class DrainState {
   }
 
   /**
-   * Finds the failed members whose process has exited. Such a member can never receive a message, so this node's leave
-   * does not cost it any.
+   * Finds the failed members whose process has exited. Such a member can never receive a message, so it loses nothing
+   * when this node leaves.
    */
   async checkExits(): Promise<void> {
     const { node, membership, run } = this.#context

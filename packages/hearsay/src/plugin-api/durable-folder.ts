@@ -33,7 +33,8 @@ export function readStamp(
 }
 
 /**
- * Resolves unless another cluster has written a folder.
+ * Checks that a folder was not written by another cluster. If the node has moved (its label, keys or seeds were
+ * replaced), the check waits until the node has joined.
  * @throws {HearsayError} `ERR_FOREIGN_CLUSTER`, or `ERR_TIMEOUT` if the node has moved and cannot join.
  */
 export async function admitFolder(context: Context, folder: string, file: string = CLUSTER_FILE): Promise<void> {
@@ -52,8 +53,8 @@ export function foreignFolderError(folder: string, owner: string, file: string =
 }
 
 /**
- * Writes the cluster's stamp to a folder, and rewrites it whenever it changes. Resolves after the first write, with a
- * function that writes the stamp once more and stops the updates.
+ * Writes the stamp (the record that identifies this node's cluster) to a folder, and rewrites the file whenever the
+ * stamp changes. Resolves after the first write, with a function that writes once more and stops the updates.
  */
 export async function stampFolder(
   context: Context,
@@ -69,8 +70,8 @@ export async function stampFolder(
     isDue = false
     return context.isHalted() ? undefined : writeSecretJson(writer, path, clusterId.stamp)
   }
-  // A failed write is a finding. The old file stays, which at worst makes the next start wait until the node has
-  // joined.
+  // A failed write is not thrown, because it is reported as a finding. The old file stays, which at worst makes the
+  // next start wait until the node has joined.
   const save = (): Promise<void> => {
     if (!isDue) writing = writing.then(write).catch(() => {})
     isDue = true

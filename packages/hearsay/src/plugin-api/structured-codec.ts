@@ -13,7 +13,7 @@ const NATIVE_TEXT_LENGTH = 128
 
 const COLLISIONS = 'too many numbers in a Set or a Map have the same hash'
 
-/** A browser has no `Buffer`, and gets a `Uint8Array` instead. */
+/** Node.js's `Buffer` class. Undefined in a browser, where an encoded `Buffer` is decoded as a `Uint8Array`. */
 const NODE_BUFFER = Reflect.get(globalThis, 'Buffer') as
   | { isBuffer(value: unknown): boolean; from(buffer: ArrayBufferLike, offset: number, length: number): Uint8Array }
   | undefined

@@ -15,7 +15,10 @@ export interface Explanation {
   readonly plot: Figure | undefined
 }
 
-/** Explains a run at a fraction of the full size. @throws Error if its summary names a measurement that was not taken */
+/**
+ * Explains an experiment's result in plain words. `scale` is the run's size as a fraction of the full size.
+ * @throws Error if its summary names a measurement that was not taken
+ */
 export function explain(result: FinishedExperiment, scale: number): Explanation {
   const summary = SUMMARIES[result.experiment.id]
   const conclusion = conclude(result.claims, scale)

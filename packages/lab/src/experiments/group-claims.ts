@@ -75,7 +75,10 @@ export function describeVerdict({ verdict, isInBand }: EvaluatedClaim): string {
   return `${verdict}, ${isInBand ? 'in' : 'out of'} range`
 }
 
-/** Returns the unit to show beside a claim's text. A guarantee states what holds, but counts the times that it did not. */
+/**
+ * Returns the unit to show beside a claim's text. A guarantee without a unit gets "violations", because its measurement
+ * counts how often the guarantee was broken.
+ */
 export function unitOf({ unit, provenance, band }: Claim): string | undefined {
   return unit ?? (provenance === 'guarantee' && band.max === 0 ? 'violations' : undefined)
 }

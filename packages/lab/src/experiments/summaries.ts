@@ -1,7 +1,7 @@
 import { roundsEstimate } from '../population/index.ts'
 import { meanOfRoundRobin } from './swim/probing-models.ts'
 
-/** A bar of a plot. Without `expected`, it is compared with the published value of its claim, if that has one. */
+/** A bar of a plot. If `expected` is omitted, the bar is compared with its claim's published value, if there is one. */
 export type PlotRow = readonly [label: string, measure: string, expected?: number]
 
 /** What an experiment asks, and how to read its result. */

@@ -90,7 +90,7 @@ export class DataModel extends NodeModel {
       return this.background(index, this.#watch(this.#stores[index], index))
     }
     if (userEvents) {
-      // Each event is named after its sender, which spends no time on its own events.
+      // An event's name is its sender's name. The simulated handler delay applies only to events from other nodes.
       node.on('event', ({ name, payload }) => {
         if (handlerMs > 0 && name !== nodeName(index)) this.net.block(node, handlerMs)
         this.#deliver(index, payload)

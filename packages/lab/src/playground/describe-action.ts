@@ -16,7 +16,7 @@ const VERBS = {
   none: ['is honest again', 'are honest again'],
 } as const
 
-/** Returns the word for what the nodes of a run send. */
+/** Returns the noun for what the nodes send in a run: "rumor", "write", "order" or "message". */
 export function nounOf({ protocol }: Run): string {
   return { rumor: 'rumor', store: 'write', sale: 'order' }[protocol as string] ?? 'message'
 }
@@ -55,7 +55,7 @@ function sentence(nodes: readonly number[], [one, several]: readonly [string, st
   return `${namesOf(nodes)} ${nodes.length === 1 ? one : several}.`
 }
 
-/** Names a few nodes, or counts many. */
+/** Returns the names of the nodes if there are only a few, and otherwise a count, such as "12 nodes". */
 export function namesOf(nodes: readonly number[]): string {
   return nodes.length === 0 || nodes.length > MAX_NAMES ? `${nodes.length} nodes` : nodes.map(nodeName).join(', ')
 }

@@ -19,7 +19,10 @@ const REFUSALS = {
 }
 type Refusal = keyof typeof REFUSALS
 
-/** Whole nodes that sell from one inventory, which is a `Stock` or a plain counter. Each write orders one unit. */
+/**
+ * Simulates a sale on complete hearsay nodes that share one inventory, which is a `Stock` or a plain counter. Each
+ * `write` command orders one unit.
+ */
 export class SaleModel extends NodeModel {
   readonly #shops: Shop[] = []
   readonly #series = new TimeSeries()

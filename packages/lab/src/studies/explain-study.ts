@@ -34,7 +34,10 @@ function describeDifference({ claim, measured }: EvaluatedClaim, { differences }
   return `${statement}. We measured ${formatRough(measured.value, claim.unit)}. ${differences[claim.measure] ?? UNKNOWN_CAUSE}`
 }
 
-/** Leaves out the bars that were not measured, because some sizes of a study skip designs. */
+/**
+ * Builds a study's plot. Bars without a measurement are omitted, because a study does not simulate every variant at
+ * every run size.
+ */
 function plotOf({ plot, rows }: Introduction, { measurements }: StudyRun): Figure | undefined {
   const points = rows.flatMap(([x, name]) => {
     const value = measurements[name]?.value

@@ -8,7 +8,7 @@ export interface Introduction {
   readonly plot: string
   /** The bars of the plot. A measurement whose name ends with `-share` is drawn as a percentage. */
   readonly rows: readonly (readonly [label: string, measure: string])[]
-  /** Why the model can differ from an unsourced figure, by the name of the measurement. */
+  /** Explains why a measurement can differ from a figure that is claimed without a source, by measurement name. */
   readonly differences: Readonly<Record<string, string>>
 }
 

@@ -51,7 +51,10 @@ export function writeCommands(): Record<'put' | 'cas' | 'del', Command> {
   }
 }
 
-/** A value may begin with a dash, as in `-Xmx512m`. A misspelled option is still an argument too many, or the key. */
+/**
+ * Lets a value begin with a dash, as in `-Xmx512m`, by treating unknown options as arguments. A misspelled option is
+ * still rejected, because it becomes either an extra argument or a key that begins with a dash.
+ */
 function allowDashInValue(command: Command): Command {
   return command.allowUnknownOption().hook('preAction', () => {
     const [key = ''] = command.args

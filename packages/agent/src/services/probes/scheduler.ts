@@ -29,7 +29,9 @@ export class ProbeScheduler {
   readonly #running = new Set<Promise<unknown>>()
   readonly #loaded = new Map<string, Promise<Probe>>()
   readonly #budget: SocketBudget
-  /** Runs the probes again that had to make room, and lets them finish. */
+  /**
+   * Reruns the probes that were canceled to free a socket for another probe. A rerun is not canceled that way again.
+   */
   readonly #retries: ConcurrencyLimit
   readonly #tls: CheckTls
   readonly #ownerOf: (check: Check) => string
@@ -98,7 +100,7 @@ export class ProbeScheduler {
       const probe = this.#loaded.get(check.type) ?? (PROBES[check.type] as () => Promise<Probe>)()
       const run = await probe
       this.#loaded.set(check.type, probe)
-      // On a busy host, loading the probe can take seconds, which says nothing about the service.
+      // The timeout starts after the probe's code has loaded, because loading can take seconds on a busy host.
       cancel = setDeadline(timeoutMs, () => controller.abort(`timed out after ${formatGoDuration(timeoutMs)}`))
       return await run(check, signal, this.#tls)
     } catch (error) {

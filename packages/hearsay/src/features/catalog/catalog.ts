@@ -55,7 +55,7 @@ export class NodeCatalog extends ContextEmitter<CatalogEvents> implements Catalo
   readonly view: CatalogView
   /** @internal See {@link CatalogHooks.loadLocalNodes}. */
   localNodeLoader: ((isInUse: boolean) => Promise<unknown> | undefined) | undefined
-  /** @internal Runs that loader. It is defined once this node has its first copy of the catalog. */
+  /** @internal Runs {@link localNodeLoader}. Undefined until this node has its first copy of the catalog. */
   runLoader: (() => void) | undefined
   /** @internal See {@link CatalogHooks.onReturn}. */
   onReturn: (() => void) | undefined

@@ -75,7 +75,10 @@ export function describeNode({ node }: PluginContext, caller: string): string {
   return JSON.stringify({ findings: findings.slice(0, MAX_DESCRIBED), gone: gone.slice(0, MAX_DESCRIBED) })
 }
 
-/** Runs `hearsay bootstrap` or `hearsay forget-missing` for a visitor, and returns its result. */
+/**
+ * Runs `hearsay bootstrap` or `hearsay forget-missing` on this node at the request of a visitor (a node that joins
+ * briefly to run a command). Returns the result as JSON.
+ */
 export function recover(
   context: PluginContext,
   partition: Partition | undefined,

@@ -45,7 +45,10 @@ export class Revocations {
   readonly #queries: QueryEngine
   readonly #path: string | undefined
   readonly #byId = new Map<string, Revocation>()
-  /** The public keys of the latest visitors, by name. A visitor is removed from the member list within seconds. */
+  /**
+   * The public keys of the latest visitors (nodes that join briefly to run a command), by name. A visitor is removed
+   * from the member list within seconds, so its key is kept here to let an operator still revoke it by name.
+   */
   readonly #visitors = new BoundedMap<string, string | undefined>(MAX_VISITORS)
   #saving: Promise<void> = Promise.resolve()
   #savedCount = 0

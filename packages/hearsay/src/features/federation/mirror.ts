@@ -174,7 +174,8 @@ export class Mirror {
       staged.bytes += size
     }
     if (staged.bytes + (staged.isReset ? 0 : this.#bytes) > MAX_BYTES) this.#refuse(staged.isReset)
-    // A gateway's own lookups need no I/O, so a large copy would otherwise be read and applied in one turn.
+    // Yield to the event loop while a large copy is read. A gateway reads its own catalog without I/O, so it would
+    // otherwise read and apply the whole copy in one turn.
     if (staged.entries.length > MAX_ENTRIES_PER_TURN) await new Promise<void>((resolve) => host.defer(resolve))
     if (chunk.hasMore || staged !== this.#staged) return false
     this.#staged = { isReset: false, bytes: 0, entries: [] }

@@ -54,7 +54,10 @@ export class FormerVoters {
     return [...new Map(silent)]
   }
 
-  /** Checks whether a former voter has exited. A refused connection proves that only if the voter was on this host. */
+  /**
+   * Checks whether a former voter's process has exited. Only voters on this host are checked, because a refused
+   * connection to another host does not prove an exit.
+   */
   async check([name, address]: Identity): Promise<void> {
     const { membership } = this.#context
     const { host, port } = parseAddress(address)

@@ -16,7 +16,7 @@ import type { BrokenLink, PartitionEvent, PartitionView } from './partition-api.
 const SLOW_START_MS = 5000
 /** Nodes that are started together are assumed to run within this multiple of `settleMs`. */
 const START_SPREAD = 3
-/** How long a rolling deploy may run one voter more than `expected`. */
+/** How long the cluster may have one voter more than `expected`, as in a rolling deploy, before that is reported. */
 const SURGE_MS = 60_000
 /** A finding is logged once it has lasted from one check to the next. Most end by themselves before that. */
 const LOG_CHECK_MS = 15_000
@@ -226,7 +226,8 @@ export class Partition {
   }
 
   /**
-   * @internal The voters' records of the rings' views. A listener of {@link watchLease} is called when a write ends.
+   * @internal The voters' records of each sharded map's view (its agreed list of members). The listeners of
+   *   {@link watchLease} are called when the write of a record completes.
    */
   get views(): ViewRegister {
     return this.#guard.views

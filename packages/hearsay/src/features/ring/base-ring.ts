@@ -58,7 +58,7 @@ export abstract class BaseRing<
     return false
   }
 
-  /** Whether a handover must go on although no member is left to take the keys. */
+  /** Whether a handover is still listing or sending keys. It then continues even if no member is left to take them. */
   protected get isHandingOver(): boolean {
     return false
   }
@@ -73,7 +73,7 @@ export abstract class BaseRing<
     return this.#hadQuorum && this.#lacksMajority()
   }
 
-  /** Whether this node needs a lease. It does with `requireQuorum`, while it may own keys or has work running. */
+  /** Whether this node needs a lease: `requireQuorum` is set, and the node has a weight above 0 or has work running. */
   get needsLease(): boolean {
     return this.requiresQuorum && (this.context.ownership.self.weight > 0 || this.isBusy)
   }
@@ -88,7 +88,10 @@ export abstract class BaseRing<
     this.onProgress() // the quorum may have changed
   }
 
-  /** Handles a change of the node's lease. Returns whether a term has ended, and with it the right to serve. */
+  /**
+   * Handles a change of the node's lease. Returns true if a term (an unbroken period with a lease) has ended. All work
+   * that started in that term must then stop.
+   */
   onLease(): boolean {
     return this.requiresQuorum && this.context.run(() => this.context.ownership.onLease())
   }
@@ -212,7 +215,7 @@ export abstract class BaseRing<
     return this.phase === 'stopped'
   }
 
-  /** Whether this node serves all keys that it owns. It may not be a voter yet. */
+  /** Whether this node serves all keys that it owns. This can be true before the node has become a voter. */
   protected get isServing(): boolean {
     const { ownership, hasQuorum, describeIncompatible } = this.context
     return ownership.isReady && this.hasKeys && hasQuorum() && describeIncompatible() === undefined
@@ -236,7 +239,10 @@ export abstract class BaseRing<
     return Math.max(DEFAULT_LEAVE_TIMEOUT_MS, this.context.settings.handoffTimeoutMs)
   }
 
-  /** Reports the keys that a handover has left on this node. @param example - Follows their number in the message. */
+  /**
+   * Builds the report of the keys that a handover could not move off this node.
+   * @param example - Follows their number in the message.
+   */
   protected reportKeys(keys: readonly string[], example = ''): UnconfirmedState {
     const { kind, name, subject } = this.context.settings
     const hasOwner = this.context.ownership.placement.candidates.length > 0

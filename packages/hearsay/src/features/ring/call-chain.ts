@@ -52,7 +52,7 @@ export function currentChain(): readonly Call[] {
   return running ?? storage?.getStore() ?? []
 }
 
-/** Appends the chain of the current handler to a request. */
+/** Appends the call chain to a request: the current handler, and the handlers that are waiting for it. */
 export function writeChain(into: ByteWriter): void {
   const chain = currentChain().slice(-MAX_CALLS)
   into.integer(chain.length)

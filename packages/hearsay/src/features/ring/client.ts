@@ -60,7 +60,7 @@ export class RingClient {
     return this.send(key, method, writer, options, (response) => decode(settings, response, 'response'))
   }
 
-  /** Calls a method on the owner of a key, and returns what `read` makes of the response. */
+  /** Calls a method on the owner of a key, and returns the response as decoded by `read`. */
   async send<T>(
     key: string,
     method: string,
@@ -71,8 +71,8 @@ export class RingClient {
     writeChain(writer)
     writer.double(0)
     const payload = writer.toBytes()
-    // The member's version is a fencing token: a request can wait in a socket for longer than the member stays the
-    // owner.
+    // Each request carries the recipient's ownership version as a fencing token, because the recipient may lose the key
+    // while the request waits in a socket.
     const payloadFor = (member: string): Uint8Array => {
       new DataView(payload.buffer, payload.byteOffset).setFloat64(
         payload.length - 8,
@@ -153,7 +153,8 @@ export class RingClient {
         obstacle = `${tried.join(', ')} disagree with this node about the owner`
         const next = (member = decodeUtf8(reply, 1))
         if (reply[0] === REPLIES.lent) tried.length = 0
-        // A member that has given up its keys may exit at any moment, and the request's outcome would then be unknown.
+        // Do not follow a redirect to a member that has given up its keys. That member may exit at any moment, which
+        // would leave the request's outcome unknown.
         else if (!ownership.placement.candidates.some(({ name }) => name === next)) break
       }
       const limits = { signal, timeoutMs: Math.min(backoffMs, deadline - host.now()) }

@@ -59,7 +59,7 @@ export class HandoffReceiver {
     if (!ownership.isOwner(shardOf(key)) || this.#sender.isSending(key)) return OUTCOMES.refused
     if (hooks.isWriting(key)) return OUTCOMES.failed // a hook that has timed out could overwrite this state
     const states = this.#states
-    // Cut off any running work on the key. It has read the old state, and could overwrite the state that is arriving.
+    // Abort any running work on the key, because that work has read the old state, and could overwrite the new one.
     if (holds.has(key))
       holds.evict(key, new HearsayError('ERR_MEMBER_LOST', `${from} has also served key "${key}" during this work`))
     const hold = holds.add(key, false) // eviction would leave the state behind

@@ -2,23 +2,23 @@ import type { HearsayError } from 'hearsay-common'
 
 /** Represents work in progress on a key. The key does not move until the hold is released or evicted. */
 export interface Hold {
-  /** False for the ring's own holds. */
+  /** Whether the ring may abort the work and move the key anyway. False for the ring's internal work. */
   readonly isEvictable: boolean
-  /** Call it when the work has ended, also if it was cut off. Further calls have no effect. */
+  /** Call this when the work has ended, even if the work was aborted. Further calls have no effect. */
   readonly release: () => void
   /** Whether the work has lost its key, and has been aborted. */
   isCutOff: boolean
   onCutOff?: (error: HearsayError) => void
-  /** Called when the hold no longer keeps its key from moving. */
+  /** Called when this hold has been released or evicted, so that it no longer prevents its key from moving. */
   onFree?: () => void
 }
 
 /** The services that {@link Holds} needs from its ring. */
 interface HoldsOwner {
   now(): number
-  /** Called when no hold keeps a key from moving any more. */
+  /** Called when a key's last hold has been released or evicted, so that the key can move to another member. */
   onFree(key: string): void
-  /** Called when the last work that was cut off from a key has ended. */
+  /** Called when all the work on a key that was cut off (aborted by the ring) has finished running. */
   onCutOffEnded(key: string): void
 }
 
@@ -53,12 +53,12 @@ export class Holds {
     return [...this.keys(), ...this.#cutOff.keys()]
   }
 
-  /** Returns whether work that has lost a key is still running. */
+  /** Returns whether work on the key is still running although the ring has aborted it. */
   isCutOff(key: string): boolean {
     return this.#cutOff.has(key)
   }
 
-  /** Returns the keys whose work is still running, although it was cut off before a time. */
+  /** Returns the keys with work that was cut off (aborted by the ring) before `time`, and is still running. */
   cutOffBefore(time: number): string[] {
     return [...this.#cutOff].flatMap(([key, { since }]) => (since < time ? key : []))
   }

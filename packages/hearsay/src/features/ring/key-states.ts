@@ -20,7 +20,7 @@ interface Overlap {
   valid: Uint8Array | undefined | Error
 }
 
-/** A larger state is not encoded around each request. */
+/** The ring encodes a key's state before and after each request to check it, but only up to this size. */
 const MAX_CHECKED_BYTES = 65_536
 /** The number of keys whose latest change is remembered. */
 const MAX_CHANGES = 100_000
@@ -35,9 +35,10 @@ export class KeyStates {
   readonly #ring: RingContext
   readonly #state: RingState<unknown>
   /**
-   * The keys whose true state is not in `state`. It stays encoded, and moves on like any other. That has two causes:
-   * - With an `error`, this node's codec rejects it.
-   * - Otherwise it is deferred, because work that was cut off could overwrite it in `state`.
+   * The keys whose current state is kept here in encoded form, instead of in the application's `state`. Such a state is
+   * still handed over like any other. A key is here for one of two reasons:
+   * - If `error` is set, this node's codec cannot decode the state.
+   * - Otherwise the write to `state` is deferred, because aborted work is still running and could overwrite it.
    */
   readonly #encoded = new Map<string, { readonly bytes: Uint8Array | undefined; readonly error?: Error }>()
   /** When keys were last changed, on this node's clock. The later change wins a conflict. */
@@ -65,12 +66,12 @@ export class KeyStates {
     return !this.#encoded.has(key)
   }
 
-  /** Returns whether the key's state has left or arrived while work that was cut off was running. */
+  /** Returns whether a write to the key in `state` was postponed, because aborted work on the key was still running. */
   isDeferred(key: string): boolean {
     return this.#encoded.has(key) && this.#encoded.get(key)?.error === undefined
   }
 
-  /** Puts a deferred state into `state`, and so discards whatever the work that was cut off has written. */
+  /** Performs the deferred write of a key to `state`. This discards whatever the aborted work has written there. */
   restore(key: string): unknown {
     return this.#put(key, this.#encoded.get(key)?.bytes)
   }
@@ -104,7 +105,7 @@ export class KeyStates {
     return true
   }
 
-  /** Called when a state is replaced. Other work that is running must then not put the previous one back. */
+  /** Forgets a key's last valid state when the state is replaced, so that running work cannot roll back to it. */
   #forgetValid(key: string): void {
     const overlap = this.#overlaps.get(key)
     if (overlap !== undefined) overlap.valid = new Error('the state has been replaced')
@@ -232,7 +233,10 @@ export class KeyStates {
     }
   }
 
-  /** Replaces a key's state with an encoded one, or with none. Defers that while work that was cut off is running. */
+  /**
+   * Sets a key's state from `bytes`, or deletes the state if `bytes` is undefined. The write is deferred while aborted
+   * work on the key is still running.
+   */
   #put(key: string, bytes: Uint8Array | undefined, timeout: AbortController = new AbortController()): unknown {
     const { holds, settings, warn } = this.#ring
     this.#lossy.delete(key)
@@ -251,7 +255,10 @@ export class KeyStates {
     return andThen(writing, () => this.#encoded.get(key) === kept && this.#encoded.delete(key))
   }
 
-  /** A change by work that has lost its key was not acknowledged, so it must not win a conflict as the later one. */
+  /**
+   * Records when a key's state changed, because the later change wins a conflict. The time is not recorded if the work
+   * has lost its key, because such a change was never acknowledged, and must not win.
+   */
   #onChanged(key: string): void {
     const { host, holds, ownership } = this.#ring
     this.#lossy.delete(key)

@@ -120,7 +120,9 @@ export class OpenRing extends BaseRing<RingEvents, RingContext> implements Ring 
     return this.context.holds.size > 0
   }
 
-  /** Whether work is running that could change the state. That can outlast the ring. */
+  /**
+   * Whether any running work could still change the application's state. This can be true after the ring has closed.
+   */
   get mayWrite(): boolean {
     const { holds, hooks } = this.context
     return this.#states !== undefined && (holds.running.length > 0 || hooks.isBusy)
@@ -244,7 +246,7 @@ export class OpenRing extends BaseRing<RingEvents, RingContext> implements Ring 
     else work()
   }
 
-  /** Lets a key take work again, once the work that was cut off from it has ended. */
+  /** Allows new work on a key again, once the aborted work on that key has finished running. */
   #resume(key: string): void {
     const { host, holds, hooks, warn } = this.context
     const states = this.#states

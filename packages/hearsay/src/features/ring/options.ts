@@ -50,7 +50,7 @@ export interface BaseSettings {
   /** The kind and the name of the object that the application has opened. */
   readonly kind: 'ring' | 'sharded map'
   readonly name: string
-  /** Names that object in messages. */
+  /** How error messages and warnings refer to the ring or the sharded map. */
   readonly subject: string
   readonly weight: number
   readonly tags: Readonly<Record<string, string>>

@@ -36,7 +36,7 @@ interface Borrowers {
 export interface Run extends Call {
   /** Undefined before the handler has started, and after it has ended. */
   startedAt: number | undefined
-  /** Undefined for a hold. */
+  /** The request that the handler is serving. Undefined if the application holds the key outside of a request. */
   readonly request: RequestContext | undefined
 }
 
@@ -189,7 +189,8 @@ export class RingServer {
   }
 
   /**
-   * Returns the keys whose work has gone on for `handoffTimeoutMs`, although it was aborted or other work waits for it.
+   * Returns the keys whose work is stuck. Work is stuck if it has gone on for longer than `handoffTimeoutMs`, and
+   * either has been aborted or is blocking other work.
    */
   findStuck(): string[] {
     const { host, settings, holds } = this.#ring
@@ -349,7 +350,10 @@ export class RingServer {
   }
 }
 
-/** Turns a rejected admission into undefined. A closed ring or a caller that has gone is not an error to report. */
+/**
+ * Resolves with undefined if the wait for a key is rejected. The wait is rejected when the ring closes or the caller
+ * has gone, and neither is an error to report.
+ */
 function orNothing(admission: Eventual<Admission>): Promise<Admission> {
   return Promise.resolve(admission).catch(() => undefined)
 }

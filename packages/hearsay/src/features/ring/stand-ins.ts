@@ -101,7 +101,7 @@ export class StandIns {
           { candidate: rival, instance, at: now },
         ]
     this.#members = members
-    // With `merge`, the application wants both states.
+    // With `merge`, no state is discarded after an absence, because the application merges the old and the new state.
     if (settings.merge !== undefined) return
     if (ownership.resets !== this.#resets && this.#tenure.state !== 'unconfirmed')
       this.#tenure = { received: new Set(), ...this.#tenure, state: 'absent', doubtful: undefined, isAsking: false }

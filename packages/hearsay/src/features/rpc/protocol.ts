@@ -96,9 +96,10 @@ export const RPC_PROTOCOL: Protocol<RpcMessage, RpcEvent> = {
 }
 
 /**
- * Returns whether an rpc method is allowed despite a quarantine. Ring and map methods are, because a quarantined member
- * still owns its keys. So is the agent's `kv` method, because a quarantined agent still grants locks, and must learn if
- * another strong store exists.
+ * Returns whether an rpc method is allowed despite a quarantine. These methods are allowed:
+ * - Ring and map methods, because a quarantined member still owns its keys.
+ * - The agent's `kv` method, because a quarantined agent still grants locks, and must learn if another strong store
+ *   exists.
  */
 export function crossesQuarantine(method: string): boolean {
   return /^hearsay\.(?:ring\.|map\.|agent\.kv$)/.test(method)

@@ -52,7 +52,7 @@ export function copyConfirm(options: ConfirmOptions): ConfirmOptions {
 /** The wildcards of NATS, MQTT and AMQP, which are whole segments, and a star at the end, as in Redis. */
 const WILDCARD = /(?:^|[./:])(?:\*\*?|[>#+])(?:$|[./:])|\*$/
 
-/** Warns of a name that looks like a pattern. It is still used, because it may come from a user's input. */
+/** Warns if a topic name contains a wildcard. The name is not rejected, because it may come from a user's input. */
 export function warnOfPattern(context: Pick<PluginContext, 'warn'>, name: string): void {
   if (!WILDCARD.test(name)) return
   const advice = 'open each topic by its exact name, or use one topic and put the rest of the name in the message'

@@ -89,7 +89,8 @@ export class TopicRegistry implements TopicHost {
     mounted.on('drop', ({ code }) => context.countDrop(code))
     mounted.on('progress', () => this.#waiters.notify())
     mounted.on('member-joined', () => this.#waiters.notify())
-    // A refutation shows that other members may have declared this node failed, so it may have missed departures.
+    // Ask which publishers have departed whenever this node refutes a suspicion. Other members may have declared this
+    // node failed, and stopped sending it that news.
     context.membership.swim.on('self-refuted', () => context.run(() => this.#layer.subscriber.publishers.catchUp()))
     this.#state = new DrainState(context, (drain) => this.#drain(drain))
     context.hook('start', () => void context.joined.then(() => this.#waiters.notify()))
@@ -153,7 +154,7 @@ export class TopicRegistry implements TopicHost {
 
   createQueue<T>(topic: string, options: TopicOptions<T>, output: QueueOutput<T>): ValidationQueue<T> | undefined {
     const validates = options.validate !== undefined || options.confirm !== undefined
-    // Any other handle would get the messages that the validator rejects.
+    // A validating handle must be the topic's only subscriber, because other handles would get the rejected messages.
     if (this.#dispatchers.get(topic)?.subscriptions.some(({ queue }) => validates || queue !== undefined) === true) {
       const message = `a handle that validates "${topic}" must be this node's only subscriber: share it, or close the other`
       throw new HearsayError('ERR_BUSY', message)

@@ -17,7 +17,10 @@ export type Moment = Omit<LogEntry, 'id'>
 type Report = ScenarioMemberEvent | (QuorumEvent & { readonly member?: undefined })
 
 const MAX_LINES = 100
-/** Reports of the same news about one member are one line, until they pause for this long or a node repeats it. */
+/**
+ * Reports of the same event about one member are merged into one line. A new line starts after a pause of this length,
+ * or when a node reports the event a second time.
+ */
 const EPISODE_MS = 10_000
 const JOIN_MS = 2000
 const COLORS = { info: String, ok: pc.green, warn: pc.yellow, bad: pc.red }
@@ -63,7 +66,7 @@ function abridge(moments: readonly Moment[]): readonly Moment[] {
   return moments.filter((one) => notes.has(one)).map((one) => ({ ...one, text: `${one.text}${notes.get(one)}` }))
 }
 
-/** Returns the faults of a scenario's run, what the nodes made of them, and how it ended. */
+/** Returns the timeline of a scenario's run: the injected faults, the nodes' reactions, and the run's outcome. */
 export function timelineOf(scenario: Scenario, outcome: ScenarioOutcome): Moment[] {
   const { actions, nodes } = scenario
   const { sim, faults, memberEvents, quorumEvents, lastChangeAt, disagreements, violation } = outcome
@@ -77,7 +80,7 @@ export function timelineOf(scenario: Scenario, outcome: ScenarioOutcome): Moment
     if (observer === member) continue
     const key = `${type} ${member}`
     const ageMs = at - (open.get(key)?.at(-1)?.at ?? -Infinity)
-    // A new process sees every member join, which is no news about them.
+    // A newly started node reports a join for every existing member. Skip those reports, because nothing has changed.
     const isReturn = type === 'joined' && missing.delete(`${observer} ${member}`)
     if (type === 'joined' && !isReturn && present.has(member) && ageMs > JOIN_MS) continue
     if (type === 'refuted') open.delete(`suspected ${member}`)

@@ -44,7 +44,10 @@ function claim(id: string, text: string, unit: string, provenance: Claim['proven
   return { id, text, measure: id, unit, provenance, band }
 }
 
-/** The formula counts only values. The range allows for keys and versions, and for the throttle's initial burst. */
+/**
+ * Returns the claim that fetching `records` takes their size divided by the throttle's rate. That formula counts only
+ * the values, so the accepted range allows for keys and versions, and for the throttle's initial burst.
+ */
 function timeClaim(id: string, what: string, records: number): Claim {
   const published = (records * VALUE_BYTES) / BYTES_PER_SECOND
   const band = { min: published - 1.5, max: 1.1 * published + 1 }
@@ -71,7 +74,10 @@ function sizeOf(message: Message): number {
   return WIRE.sizeOf(envelope(STORE_PROTOCOL as Protocol, withHeader))
 }
 
-/** Repairs a backlog, then one key, and then conflicting writes. A tuned store prefers orders, and merges carts. */
+/**
+ * Simulates three repairs between two replicas: a backlog, one changed key, and conflicting writes. With `isTuned`, the
+ * store repairs `order/` keys first, and merges conflicting `cart/` values.
+ */
 function repair(seed: number, isTuned: boolean): Record<'ordersMs' | 'allMs' | 'oneKeyBytes' | 'lostShare', number> {
   const merge = (carts: readonly Uint8Array[]): Uint8Array => Uint8Array.from(carts.flatMap((cart) => [...cart]))
   const tuning = isTuned && { priorities: { 'order/': 1 }, conflicts: { 'cart/': merge } }

@@ -24,7 +24,7 @@ const SYMBOLS = ['circle', 'rect', 'triangle', 'diamond', 'emptyCircle', 'emptyR
 const WIDTH = 720
 /** About how many characters fit on one line of a category's label. */
 const LABEL_COLUMNS = 42
-/** Labels are measured without the reader's font, which can be a fifth wider. */
+/** Extra room for labels, in pixels, because the reader's font can be a fifth wider than the measured width. */
 const LABEL_SLACK = 60
 const ROW = 22
 /** A curve with more points than this is drawn without markers. */

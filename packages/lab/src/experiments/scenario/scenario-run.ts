@@ -44,7 +44,7 @@ export interface ScenarioOutcome {
   readonly sim: Simulation
   /** The member events in chronological order, up to the recording limit. */
   readonly memberEvents: readonly ScenarioMemberEvent[]
-  /** The changes of quorums, with the same order and limit. */
+  /** The events in which a node gained or lost its quorum, in chronological order, up to the recording limit. */
   readonly quorumEvents: readonly QuorumEvent[]
   /** The time of the last member event. */
   readonly lastChangeAt: number

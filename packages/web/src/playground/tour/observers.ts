@@ -77,7 +77,7 @@ export function movedKeys({ curves }: Frame): string {
   return `${moved} of the keys moved. With “hash modulo nodes”, ${modulo} would have moved.`
 }
 
-/** Reports how many units were sold, beside the stock. */
+/** Reports how many units were sold, compared with the initial stock. */
 export function sales(frame: Frame, { settings }: Run): string {
   const sold = `The servers sold ${count(counter(frame, 'Sold'), 'phone')} from a stock of ${settings['units']}`
   const oversold = counter(frame, 'Oversold')

@@ -75,7 +75,10 @@ export class ConfigurationAgreement {
     return this.withoutMajority(present) === undefined
   }
 
-  /** Returns the adopted configuration, or else an open proposal, in which `present` is no majority. */
+  /**
+   * Returns a configuration in which the `present` members are not a majority, or undefined if there is none. Checks
+   * the adopted configuration first, and then the open proposals.
+   */
   withoutMajority(present: ReadonlySet<InstanceId>): Configuration | undefined {
     return [this.#agreed, ...this.#proposed.values()].find((proposal) => !this.#isMajorityOf(proposal, present))
   }

@@ -100,7 +100,10 @@ export interface Renewal extends Message {
   readonly lease: LeaseRecord
   /** Whether the sender wants to know the leases of all other nodes. */
   readonly isCensus: boolean
-  /** The records that the voter must merge before it grants the lease. It then returns all of its own. */
+  /**
+   * View records (the agreed members of sharded maps) that the voter must merge before it grants the lease. The voter
+   * then returns all of its own records with the grant.
+   */
   readonly views?: readonly ViewRecord[] | undefined
 }
 

@@ -13,9 +13,9 @@ interface Request {
 }
 
 /**
- * The last view of each sharded map. Every voter keeps these records, even if it has not opened the map. The records
- * are sent with lease requests and grants. A node therefore reads them from a majority when it gets a lease, and a new
- * configuration inherits them.
+ * The last view (the agreed list of members) of each sharded map. Every voter keeps these records, even if it has not
+ * opened the map. The records are sent with lease requests and grants. A node therefore reads them from a majority when
+ * it gets a lease, and a new configuration of voters inherits them.
  */
 export class ViewRecords implements ViewRegister {
   readonly #records = new Map<string, ViewRecord>()
@@ -63,7 +63,10 @@ export class ViewRecords implements ViewRegister {
     return isComplete
   }
 
-  /** Counts a grant whose records have been merged. Returns whether a write is now complete. */
+  /**
+   * Counts a voter's lease grant toward the pending writes. The caller must have merged the grant's records. Returns
+   * whether any write has now reached a majority.
+   */
   onGrant(
     voter: InstanceId,
     round: number,

@@ -285,8 +285,8 @@ export class Ownership implements ShardOwnership {
   }
 
   /**
-   * Returns whether this node has seen an instance leave or fail. If so, the member list cannot have an older instance
-   * under that name.
+   * Returns whether this node has seen an instance (one run of a member's process) leave or fail. If so, any other
+   * instance that the member list shows under the same name is a newer one.
    */
   hasSeenGo(instance: number): boolean {
     return this.#context.gone.has(instance)

@@ -3,8 +3,8 @@ import { RING_TAGS, RING_TIMERS, type RingMessage } from './protocol.ts'
 
 const PING_MS = 1000
 /**
- * The shortest wait before a member counts as unreachable. It lets the transport find a relay, and the failure detector
- * find a crash.
+ * The shortest wait before a member counts as unreachable. The wait gives the transport time to find a relay, and gives
+ * the failure detector time to detect a crash.
  */
 const MIN_TIMEOUT_MS = 15_000
 
@@ -16,7 +16,10 @@ export class Reachability {
   readonly #env: Env<RingMessage>
   readonly #maxPauseMs: () => number
   readonly #onChange: (peer: PeerId, isReachable: boolean) => void
-  /** Since when each member has not answered on a connection, and whether it has sent a datagram meanwhile. */
+  /**
+   * The members that have not answered a ping on a connection. `since` is the time of the first ping. `isRunning` is
+   * set once the member has sent a datagram, and `isCutOff` once the member counts as unreachable.
+   */
   readonly #silent = new Map<PeerId, { readonly since: number; isRunning: boolean; isCutOff: boolean }>()
   #hasTimer = false
 
@@ -38,7 +41,10 @@ export class Reachability {
     this.#setTimer()
   }
 
-  /** A member says that it cannot reach this node. The fault may be here, so all members are checked. */
+  /**
+   * Handles a member's report that it cannot connect to this node. Checks all members, because the fault may be in this
+   * node's own network.
+   */
   onComplaint(from: PeerId, peers: readonly PeerId[]): void {
     if (this.#silent.get(from)?.isRunning !== true) for (const peer of peers) this.check(peer)
     const silent = this.#silent.get(from)

@@ -14,7 +14,10 @@ export interface HeldStream {
   readonly publisher: number
   readonly name: string
   readonly log: BatchLog
-  /** A batch with a lower `sentAt` precedes the requester's subscription, however late it has reached this node. */
+  /**
+   * The earliest time at which the requester can have subscribed, on the publisher's clock. A batch with a lower
+   * `sentAt` precedes the subscription, even if the batch reached this node later.
+   */
   readonly sentSince?: number | undefined
 }
 

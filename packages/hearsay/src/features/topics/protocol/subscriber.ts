@@ -448,8 +448,8 @@ export class Subscriber implements PublisherListener {
     if (pause !== undefined && since > pause.from && since <= pause.to && held.log.at >= since) {
       return router.send(from, { ...statusOf(this.#context, held), isResponse: true, isStartLost: true }, 'datagram')
     }
-    // The publisher's clock stops while its machine is suspended. A reading of that clock can therefore date only the
-    // batches that were sent before the reading.
+    // Convert the time of the subscription to the publisher's clock, using the last reading of that clock. The result
+    // is never later than the reading, because the publisher's clock stops while its machine is suspended.
     const { reading } = publisher
     const sentSince = reading && reading.clock - Math.max(0, reading.at - since + MAX_EARLY_MS)
     respond(this.#context, from, { ...held, sentSince }, request)
