@@ -167,36 +167,57 @@ export interface ShardOwnership {
   readonly ring: string
   readonly self: Candidate
   readonly members: readonly RingPeer[]
-  /** The object is replaced whenever the owners may have changed. */
+  /** The current assignment of shards to members. The object is replaced whenever the owners may have changed. */
   readonly placement: Placement
-  /** Increases whenever the other members may have declared this node failed, and taken its shards. */
+  /** A counter that increases whenever the other members may have declared this node failed and taken its shards. */
   readonly resets: number
-  /** Whether this node knows all members, and they have all confirmed its current weight and claims. */
+  /**
+   * Whether this node knows all members, and they have all confirmed this node's current weight and claims (the shards
+   * that were moved to it).
+   */
   readonly isConfirmed: boolean
-  /** Whether this node still has the lease under which it got those confirmations. True if the ring needs no lease. */
+  /**
+   * Whether this node still holds the quorum lease that it held when the members gave their confirmations (see
+   * `isConfirmed`). Always true if the ring needs no lease.
+   */
   readonly isInTerm: boolean
-  /** The peers that this node is waiting for. */
+  /** The peers whose confirmation or shard handover this node is waiting for. */
   readonly awaited: readonly { readonly peer: PeerId; readonly isOverdue: boolean }[]
-  /** Called within the step in which any of the above may have changed. */
+  /** Called synchronously whenever any of the properties above may have changed. */
   onChange: (() => void) | undefined
   serves(shard: number): boolean
-  /** Returns a number that is equal on two members if they know the same versions of the same members. */
+  /**
+   * Returns a hash of the ring's members and their status versions. Two nodes get the same hash if they know the same
+   * members at the same versions.
+   */
   digest(ownInstance: number): number
-  /** Returns whether an instance has gone without leaving. */
+  /** Returns whether an instance (one run of a member's process) is gone, and did not leave gracefully. */
   hasFailed(instance: number): boolean
-  /** Returns whether an instance is a peer, and has said since the last reset whether it has the ring open. */
+  /**
+   * Returns whether an instance is a current peer that has told this node whether it has the ring open. Only an answer
+   * since the last increase of `resets` counts.
+   */
   hasAnswered(instance: number): boolean
-  /** Tests the connection to a peer. If the peer is running but stays unreachable, all rings go on without it. */
+  /**
+   * Tests the connection to a peer. If the peer is running but no connection reaches it, all of this node's rings
+   * continue without that peer.
+   */
   checkConnection(peer: PeerId): void
 }
 
-/** Identifies a view of a ring: a counter, and a digest of the members. */
+/**
+ * A Paxos ballot that identifies a view (an agreed list of a ring's members). It consists of a counter and a hash of
+ * those members.
+ */
 export interface Ballot {
   readonly number: number
   readonly digest: number
 }
 
-/** A voter's state for one ring, as an acceptor of Paxos. Of two records, the higher ballots win. */
+/**
+ * The Paxos acceptor state that a voter keeps for one ring. Merging two records keeps the higher `promised` ballot and
+ * the higher `accepted` ballot.
+ */
 export interface ViewRecord {
   readonly ring: string
   readonly promised: Ballot
@@ -205,9 +226,12 @@ export interface ViewRecord {
   readonly members: readonly { readonly name: string; readonly instance: number; readonly hasExited: boolean }[]
 }
 
-/** The {@link ViewRecord}s of a majority of the voters. Only a node that wants a {@link QuorumLease} can use it. */
+/**
+ * Stores each ring's {@link ViewRecord} on a majority of the voters. The records travel with lease requests, so only a
+ * node that requests a {@link QuorumLease} can use the register.
+ */
 export interface ViewRegister {
-  /** Starts to merge a record with those of a majority. */
+  /** Starts a write, which merges `record` with the records that a majority of the voters have for the same ring. */
   write(record: ViewRecord): void
   /** Returns the result of the last write, or undefined until a majority has answered it. */
   read(ring: string): ViewRecord | undefined
@@ -435,7 +459,10 @@ export interface JoinFailedEvent extends LayerEvent {
   readonly reason: string
   /** Whether the connection was refused, meaning that the host is reachable but the process is not running. */
   readonly refused: boolean
-  /** `self` if this node has answered its own request. Otherwise as for an undeliverable message. */
+  /**
+   * `self` if the address turned out to be this node's own. `silent` and `foreign` mean the same as in
+   * `UndeliverableEvent.cause`.
+   */
   readonly cause?: 'self' | 'silent' | 'foreign' | undefined
 }
 

@@ -66,8 +66,8 @@ export interface Protocol<M extends Message = Message, E extends LayerEvent = La
    */
   readonly bypassesQuarantine?: boolean
   /**
-   * Whether the layer never sees a visitor, and a visitor cannot mount it. Set it if a peer owns data or has a vote.
-   * Default: `false`.
+   * Whether visitors are hidden from this layer, and cannot mount it themselves. A visitor is a node that joins the
+   * cluster only to inspect it. Set this flag if the layer's peers own data or vote. Default: `false`.
    */
   readonly excludesVisitors?: boolean
   /**

@@ -67,7 +67,10 @@ export interface Lifecycle {
   reportProblem?: (problem: string, error: unknown) => void
   /** Set during a shutdown. Returns how much longer a ring's handler may keep its key, in milliseconds. */
   handlerTimeMs?: () => number
-  /** Called when the node cannot go on, so that the process ends and is restarted. */
+  /**
+   * Set by the graceful shutdown. Called when the node cannot keep running, to end the process with exit code 1 so that
+   * its supervisor restarts it.
+   */
   onFailure?: ((cause: string) => void) | undefined
   logger?: Logger | undefined
   /** The node's timers, which may run in virtual time. */

@@ -30,7 +30,10 @@ export class Members {
   readonly #views = new Map<string, { readonly member: Member; readonly meta: Uint8Array; readonly peer: PeerId }>()
   /** The name of the most recent member at each address, by peer id. */
   readonly #names: (string | undefined)[] = []
-  /** The failed members from the snapshot. They are listed, but their first event is a `join`, like any member's. */
+  /**
+   * The names of the failed members that were restored from the snapshot. They appear in the member list, but their
+   * events are withheld until they join, so that every member's first event is a `join`.
+   */
   readonly #unannounced = new Set<string>()
   readonly #roundTrips = new DurationHistogram()
 
@@ -167,8 +170,9 @@ export class Members {
   }
 
   /**
-   * Returns advice for an unstable cluster. It always mentions a crash loop, which looks like a network fault. It
-   * mentions the network only if some member is not on loopback.
+   * Returns advice for an unstable cluster. The advice always suggests a crashing process as a possible cause, because
+   * a crash loop has the same symptoms as a network fault. It suggests `networkFaults` only if some member has a
+   * non-loopback address.
    */
   #advise(networkFaults: string): string {
     const isLocal = this.all().every(({ address }) => /^(127\.|\[::1\])/.test(address))

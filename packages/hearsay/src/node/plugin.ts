@@ -320,7 +320,8 @@ export interface PluginMembership {
   /** @internal Keeps the smaller side of a partition from starting a cluster. Call it during `setup`. */
   requireQuorum(): void
   /**
-   * @internal Adds a source of addresses. It makes this node a seed only if it has no others. Call it during `setup`.
+   * @internal Adds a source of seed addresses. A source that announces this node makes the node a seed only if the
+   *   option `join` is empty. Call this method during `setup`.
    */
   addSeeds(source: SeedSource): void
   /**

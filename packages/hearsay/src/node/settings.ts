@@ -50,7 +50,10 @@ export interface NodeSettings {
    * encrypted.
    */
   readonly keys: readonly Uint8Array[] | undefined
-  /** @internal Whether the node has made its own key. Such a key does not identify a cluster. */
+  /**
+   * @internal Whether the node generated its key itself. Such a key is not used to tell which cluster stored data
+   *   belongs to.
+   */
   readonly isKeyPrivate?: boolean
   readonly label: string | undefined
   /** The data directory. Undefined if the node has none. */

@@ -159,8 +159,11 @@ function loopbackWarning(): Plugin {
 
 /**
  * Returns a plugin that stops the node if its machine's IP address changes, so that a restart picks up the new address.
- * Otherwise the node's outgoing connections would keep it a member, although no peer can reach its advertised address.
- * The plugin also stops a node that started before its machine had the address that `seeds` lists.
+ * Otherwise the node would stay a member through its outgoing connections, although no peer can reach its advertised
+ * address.
+ *
+ * The plugin also stops the node if the machine gains an address that is in `seeds`, while the advertised address is
+ * not. Such a node started before its intended address was assigned.
  */
 function addressGuard(advertised: string, seeds: readonly string[]): Plugin {
   const before = localHosts()

@@ -11,17 +11,18 @@ import type { SeedSource } from '../host/seed-source.ts'
 import type { Plugin } from '../node/plugin.ts'
 import { discoveryError } from './discovery/discovery-error.ts'
 
-/** How often a worker checks that a cleanup of temporary files has not removed its file. */
+/** How often a worker checks that its files in the temporary folder still exist, because the system may delete them. */
 export const CHECK_MS = 1000
 /** The warnings about the packets of another cluster. */
 const FOREIGN_CODES = ['ERR_FOREIGN_LABEL', 'ERR_WRONG_KEY', 'ERR_ENCRYPTED', 'ERR_NOT_ENCRYPTED']
 
 /**
- * Returns an id for the application that this worker belongs to, or undefined if the process is not a worker.
+ * Returns an id for the application that this worker (a PM2 or `node:cluster` process) belongs to, or undefined if the
+ * process is not a worker.
  *
  * Under PM2, all applications have the same parent process and may have the same name, so the id includes the script's
- * path. PM2 keeps the original path until the application is deleted. The id therefore survives a reload, even from
- * another folder.
+ * path. Reloading the application from a new release folder does not change the id, because PM2 keeps reporting the
+ * original path until the application is deleted.
  */
 export function applicationId(): string | undefined {
   const { pm_id: pm2, PM2_HOME: home, namespace, name, pm_exec_path: script, pm_cwd: folder } = process.env
@@ -81,8 +82,9 @@ export class WorkerSeedSource implements SeedSource {
 }
 
 /**
- * Returns whether the previous node at a loopback address may have left other members running. Those members may have
- * the address as their seed, so a new node there must wait for them before it starts a cluster.
+ * Returns whether other members may still be running from the cluster of the previous node at a loopback address. Those
+ * members may have the address as their seed, so a new node at the address must give them time to find it before it
+ * starts a cluster.
  */
 export function mayHaveMembers(address: HostPort): boolean {
   try {
@@ -108,7 +110,7 @@ export function membersMarker(address: HostPort): Plugin {
           if (isMarked) writeFileSync(membersFile(address), '')
           else rmSync(membersFile(address), { force: true })
         } catch {
-          // without the folder, every start waits
+          // Safe to ignore: if the folder is unusable, `mayHaveMembers` returns true, so a starting node waits.
         }
       }
       context.onEvent((event) => {

@@ -23,7 +23,8 @@ export async function prepareDataDir(path: string): Promise<string> {
     const folder = realpathSync(path)
     // Check the entries too. Another user may have created one before the directory's permissions were corrected.
     for (const name of ['', 'key', 'maps', 'processes']) assertPrivate(join(folder, name))
-    // A recursive chmod, as in some deploy scripts, must not publish the key or the sessions.
+    // Make the key and the maps private again if a recursive chmod, as in some deploy scripts, has opened them to other
+    // users. The maps may contain sessions.
     for (const [name, mode] of Object.entries({ key: PRIVATE_FILE_MODE, maps: 0o700 })) {
       const stats = statSync(join(folder, name), { throwIfNoEntry: false })
       if (stats === undefined || (stats.mode & 0o077) === 0) continue
@@ -50,7 +51,10 @@ function assertPrivate(path: string): void {
   throw new HearsayError('ERR_FILE', `${path} cannot hold this node's data, because ${problem}: ${advice}`)
 }
 
-/** Returns the key of a node without settings, and the plugins that it needs for that key. */
+/**
+ * Returns a generated key for a node that has no key configured, and the plugins that keep that key up to date.
+ * Processes that share a data directory get the same key, and so do workers without a data directory.
+ */
 export async function privateKey(
   dataDir: string | undefined,
   isWorker: boolean,
@@ -82,8 +86,8 @@ async function shareKey(folder: string, key: string): Promise<string> {
 }
 
 /**
- * Returns the key that the workers share, or `key` if sharing fails. `WorkerSeedSource` needs the same folder, and
- * reports the failure.
+ * Returns the key that the workers share, or `key` if sharing fails. A failure is not reported here, because
+ * `WorkerSeedSource` uses the same folder and reports it.
  */
 async function shareWithWorkers(key: string): Promise<string> {
   try {
@@ -94,7 +98,8 @@ async function shareWithWorkers(key: string): Promise<string> {
 }
 
 /**
- * Restores the workers' key after a cleanup of temporary files, or adopts the key of a worker that has started since.
+ * Returns a plugin that keeps all workers on the same key if the system deletes the temporary key file. The plugin
+ * writes the file again. If another worker has written a new key first, the plugin switches to that key.
  */
 function workerKey(initial: string): Plugin {
   return {

@@ -19,7 +19,7 @@ const SEARCH = { timeoutMs: 1000, pauseMs: 15_000 } as const
  */
 export function defaultName(address: string, application?: string, hasDataDir = false): string {
   const { host, port } = parseAddress(address)
-  // The containers that share a data directory can have the same host name and port.
+  // Include the IP address, because containers that share a data directory can have the same host name and port.
   if (hasDataDir && !isLoopbackHost(host)) return `${hostname()}-${host.replaceAll(/[.:]/g, '-')}-${port}`
   if (application !== undefined) return `${hostname()}-${application.slice(0, 6)}-${port}`
   return port === DEFAULT_PORT ? hostname() : `${hostname()}-${port}`

@@ -161,9 +161,9 @@ export class SocketHost implements NodeHost {
 }
 
 /**
- * Estimates the limit of V8's old generation, in bytes. V8 reports only one limit for both generations. By default, the
- * young generation gets at most a tenth of it. With a small `--max-old-space-size`, the young generation keeps its
- * size, and can make up most of the limit.
+ * Estimates the limit of V8's old generation, in bytes. V8 reports only the combined limit of the old and young
+ * generations. By default that is close enough, because the young generation gets at most a tenth. With a small
+ * `--max-old-space-size`, the young generation can make up most of the limit, so the flags are read too.
  */
 function oldSpaceBytes(): number {
   const flags = `${process.env['NODE_OPTIONS'] ?? ''} ${process.execArgv.join(' ')}`.replaceAll('_', '-')

@@ -129,7 +129,8 @@ export class SocketNetwork implements Network {
     const numeric = parseIp(host)
     if (numeric !== undefined) return [this.book.intern(numeric, port)]
     const found = (await lookUpHost(host)).slice(0, MAX_ADDRESSES_PER_NAME)
-    // Debian maps a machine's own name to 127.0.1.1, where a node that is bound to another address does not listen.
+    // Debian resolves a machine's own name to 127.0.1.1. A node that is bound to another address does not listen there,
+    // so a loopback result with this node's port is treated as this node.
     const mayBeSelf = port === this.port && host !== 'localhost' && !isLoopbackHost(this.#bindHost)
     return found.flatMap((ip) => (mayBeSelf && isLoopbackHost(ip) ? this.self : (this.book.internText(ip, port) ?? [])))
   }

@@ -11,8 +11,8 @@ const CODE = 'ERR_FOREIGN_CLUSTER'
 const NEWCOMER_QUERIES = /^_serf_(conflict|hearsay_seniority)$/
 
 /**
- * Returns whether a peer has refused this node as a member of another cluster. On the wire, a refusal starts with its
- * code.
+ * Returns whether a message is a peer's refusal because this node belongs to another cluster. Such a refusal is
+ * recognized by the error code at the start of its `reason`.
  */
 export function isForeignRefusal(message: Message): message is Refusal {
   return message.tag === SWIM_TAGS.refusal && (message as Refusal).reason.startsWith(`${CODE}: `)

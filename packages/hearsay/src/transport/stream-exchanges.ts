@@ -422,14 +422,17 @@ function responseError(request: Message, response: Message): string | undefined 
 }
 
 /**
- * Returns whether an undecodable response comes from another cluster or program. A wrong key or a rejection does not
- * show that, because a member of this cluster can cause both.
+ * Returns whether an undecodable response comes from another cluster or program. An encryption mismatch or a
+ * strict-mode refusal does not count, because a member of this cluster can cause either.
  */
 function isForeign({ code }: WireError): boolean {
   return !(code in REFUSALS || code in STRICT_REFUSALS)
 }
 
-/** Returns whether a response starts with a printable character, as in HTTP, SSH or Redis, but never in memberlist. */
+/**
+ * Returns whether a response starts with a printable character. HTTP, SSH and Redis responses do, but a memberlist
+ * response never does.
+ */
 function isText(firstByte = 0): boolean {
   return firstByte >= 0x20 && firstByte < 0x7f
 }

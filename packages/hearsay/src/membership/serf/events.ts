@@ -24,7 +24,10 @@ export interface SerfMemberEvent extends LayerEvent {
   readonly member: SerfMember
   /** The member's previous address. Set only when a known member joins again. */
   readonly previousPeer?: PeerId
-  /** Set on the `fail` of a member that is known only from the snapshot, and so has had no `join`. */
+  /**
+   * Set on the `fail` event of a member that this node knows only from its snapshot. No `join` event has been emitted
+   * for such a member.
+   */
   readonly isRestored?: true
 }
 

@@ -185,7 +185,8 @@ export class Queries {
     const outcome = this.clock.witness(query.ltime) ?? this.#recent.admit(query.ltime, query.id, this.clock.time)
     if (outcome === 'duplicate') return
     if (outcome !== 'new') return this.#membership.reject(from, outcome)
-    // A node that is alone does not queue the broadcast. It would be sent at the next join, even after the timeout.
+    // A node that is alone does not queue the broadcast, because the query would stay queued until another node joins,
+    // and could then be sent after its timeout.
     if ((query.flags & QUERY_FLAGS.noBroadcast) === 0 && this.#membership.liveCount > 1)
       this.#membership.broadcast(query, LANES.queries)
     if (!matchesFilters(query.filters, this.#membership.node, this.#matchesTags)) return

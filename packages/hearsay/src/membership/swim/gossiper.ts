@@ -181,8 +181,9 @@ export class Gossiper {
   }
 
   /**
-   * Sends gossip to a member. A hearsay node sends a dead member only the message that declares it dead, which is
-   * enough for a refutation. Other gossip could reach a node of another cluster that has taken over the address.
+   * Sends gossip to a member. To a dead member, a hearsay node sends only the message that declares that member dead,
+   * which is all that the member needs to refute it. Other gossip is withheld because a node of another cluster may
+   * have taken over the address.
    */
   #send(row: Row, parts: readonly Message[]): void {
     const { env, table, transports, toleranceMs } = this.#context

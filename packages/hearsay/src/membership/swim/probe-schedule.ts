@@ -3,8 +3,9 @@ import type { SwimContext } from './context.ts'
 import type { Row } from './members.ts'
 
 /**
- * A small ring is padded to a prime size, so that each period's probes form one cycle through all members. Otherwise
- * the members of one machine could probe only each other, and miss that another machine is silent.
+ * The sizes to which a small probe ring is padded. With a prime size, each period's probes (A probes B, B probes C, and
+ * so on) form one cycle through all members. With several cycles, the members on one machine could probe only each
+ * other, and would not notice that another machine is silent.
  */
 const PRIMES = [2, 3, 5, 7, 11, 13, 17]
 /** Each node delays its probes by a random offset of up to this fraction of the probe interval. */

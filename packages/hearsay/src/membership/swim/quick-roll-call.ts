@@ -50,7 +50,10 @@ export class QuickRollCall {
     if (this.#rounds === 0) this.onTimer()
   }
 
-  /** Any message is an answer, because an overloaded node might read the ack too late. */
+  /**
+   * Counts any message from a member as its answer to the roll call, because this node might read the ack itself too
+   * late if it is overloaded.
+   */
   onTraffic(from: PeerId): void {
     this.#absent.delete(from)
   }
@@ -61,7 +64,8 @@ export class QuickRollCall {
 
   onTimer(): void {
     const { env, table, options, toleranceMs, leaving, live, node: from } = this.#context
-    // If only one member is silent, the roll call ends. Enough members remain to confirm the suspicion as usual.
+    // End the roll call early if only one member is silent and a suspicion is already under way, because enough members
+    // remain to confirm that suspicion as usual.
     const isSingle = ++this.#rounds === 2 && this.#absent.size === 1 && live >= 4 && table.alive < table.live
     if (isSingle || leaving || toleranceMs === 0) this.#absent.clear()
     for (const [peer, absentee] of [...this.#absent]) {

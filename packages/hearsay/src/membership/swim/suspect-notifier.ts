@@ -66,7 +66,10 @@ export class SuspectNotifier {
     env.send(peer, suspect, 'connection')
   }
 
-  /** Repeats a suspicion over TCP when the suspect answers there. The suspect may not be receiving datagrams. */
+  /**
+   * Tells a suspected member over TCP that it is suspected, when it has answered a TCP ping. The member may have missed
+   * the suspicion, because datagrams may not be reaching it.
+   */
   onStreamAck(from: PeerId): void {
     const { table } = this.#context
     const row = table.alive === table.live ? NO_ROW : table.findPeer(from)

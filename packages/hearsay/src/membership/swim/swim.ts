@@ -156,7 +156,8 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
       this.#gossip,
       (suspect, silentSince) => {
         this.#rules.accuse(suspect, silentSince)
-        // Tell all members directly. Gossip might pick the silent members first, and so delay the others' roll calls.
+        // In a small cluster, send the suspicion directly to all members. Gossip might go to unreachable members first,
+        // which would delay the roll call (a ping of all members) that each recipient starts.
         if (this.#isSmall) this.#gossip.sendToAll(suspect, MAX_SMALL_CLUSTER)
       },
       () => this.#removeDead(),

@@ -3,10 +3,13 @@ import type { Keyring } from '../../transport/keyring.ts'
 
 /** The range of a cluster id's low part, which is random. The high part is the second in which the cluster started. */
 const RANDOM_RANGE = 2 ** 20
-/** The most nodes that a node remembers as having waited with it. */
+/** The maximum number of nodes that this node remembers as possible founders of its cluster. */
 const MAX_FOUNDERS = 1024
 
-/** Tells which cluster some data on a disk belongs to, and how its node reached that cluster. */
+/**
+ * Saved with data on a disk. Records which cluster the data belongs to, and the label, keys and seeds with which the
+ * node reached that cluster.
+ */
 export interface ClusterStamp {
   readonly id: number
   readonly label: string
@@ -32,15 +35,18 @@ export interface ClusterIdContext {
 
 /**
  * Identifies a cluster across restarts, like Elasticsearch's cluster UUID. The node that starts a cluster chooses the
- * id, and member lists carry it. When two clusters merge, or data returns from a disk, the oldest id wins. See
- * README.md.
+ * id, which spreads with the member lists that nodes exchange. When two clusters merge, or a node loads data that was
+ * saved with another id, the oldest id wins. See README.md.
  */
 export class ClusterId {
   /** The cluster's id, or 0 until it is known. */
   value = 0
   readonly #context: ClusterIdContext
   readonly #listeners = new Set<() => void>()
-  /** The low parts of the ids that this node, and the nodes that have waited with it, would give to a new cluster. */
+  /**
+   * The possible founders of a new cluster: this node, and the peers that it has seen waiting for a cluster. Each entry
+   * is the low part of the id that the founder would choose, so a cluster's id shows whether one of them started it.
+   */
   readonly #founders = new Set<number>()
   #hasMembers = false
 
@@ -62,14 +68,14 @@ export class ClusterId {
     return () => void this.#listeners.delete(listener)
   }
 
-  /** Call it when this node starts a cluster. */
+  /** Chooses an id for a new cluster. Call it when this node starts a cluster. */
   found(): void {
     const { wallClock, instance } = this.#context
     const seconds = Math.min(Math.max(1, Math.ceil(wallClock() / 1000)), 2 ** 32)
     this.merge(seconds * RANDOM_RANGE + (instance % RANDOM_RANGE))
   }
 
-  /** Call it for a node that has no cluster yet. */
+  /** Records a node that has no cluster yet as a possible founder of a new cluster. */
   onWaiting(instance: number): void {
     if (this.#founders.size < MAX_FOUNDERS) this.#founders.add(instance % RANDOM_RANGE)
   }
@@ -97,8 +103,8 @@ export class ClusterId {
   }
 
   /**
-   * Returns which setting has been replaced since the node wrote some data. Adding the first key or seed replaces
-   * nothing.
+   * Returns which setting has been replaced since the stamp `saved` was written, or undefined if none has. Adding a key
+   * or a seed to a node that had none does not count as a replacement.
    */
   replacedSince(saved: ClusterStamp): 'label' | 'key' | 'seeds' | undefined {
     const { label, keys } = this.stamp
@@ -107,15 +113,20 @@ export class ClusterId {
     return this.hasOtherSeeds(saved.seeds) ? 'seeds' : undefined
   }
 
-  /** Returns whether {@link admits} must wait until the node has joined. */
+  /**
+   * Returns whether the node may now be in another cluster than the one in `saved`, because its label, keys or seeds
+   * have been replaced. If so, {@link admits} waits until the node has joined a cluster.
+   */
   hasMoved(saved: ClusterStamp): boolean {
     return saved.id > 0 && this.replacedSince(saved) !== undefined
   }
 
   /**
-   * Resolves with whether this node may use the data that has the stamp `saved`. The node always may, unless its label,
-   * keys or seeds have been replaced. It must then be in the cluster that wrote the data. If only the seeds were
-   * replaced, a new cluster that this node has helped to start is accepted too.
+   * Resolves with whether this node may use the data that was saved with the stamp `saved`.
+   *
+   * If the node's label, keys and seeds have not been replaced, the result is true. Otherwise the node must have joined
+   * the cluster that wrote the data. If only the seeds were replaced, the node may also be in a new cluster that was
+   * started by this node, or by a peer that it has seen waiting for a cluster.
    */
   async admits(saved: ClusterStamp): Promise<boolean> {
     if (this.hasMoved(saved)) {
@@ -139,7 +150,7 @@ export function toStamp(value: unknown): ClusterStamp | undefined {
   return Number.isSafeInteger(id) && typeof label === 'string' && hasLists ? (value as ClusterStamp) : undefined
 }
 
-/** Returns the seeds that lead to a member: its address, and its name as a host name. */
+/** Returns the two ways in which a seed can refer to a member: by its address, or by its name used as a host name. */
 export function seedsNaming(name: string, address: string): string[] {
   return [address, formatHostPort(name, parseAddress(address).port)]
 }

@@ -40,7 +40,10 @@ export interface SeedsContext {
   readonly clusterId: ClusterId
   /** Runs an action on the layers, unless the node has closed. */
   readonly run: (action: () => void) => void
-  /** See `Swim.invite`. Sends one invitation for each key, because the recipient may have missed a key rotation. */
+  /**
+   * Asks the node at `peer` to join this node (see `Swim.invite`). Sends one invitation for each encryption key,
+   * because the recipient may have missed a key rotation.
+   */
   readonly invite: (peer: PeerId, name?: string) => void
   readonly hasOldKeys: () => boolean
   readonly isLeaving: () => boolean
@@ -125,8 +128,8 @@ export class Seeds {
   }
 
   /**
-   * Tries the missing seeds one last time before this node leaves. A seed may have started a second cluster, which
-   * needs this node's state. If a seed answers, waits briefly so that the plugins on both sides find each other.
+   * Tries the missing seeds one last time before this node leaves, because a seed may have started a second cluster
+   * that needs this node's state. If a seed answers, waits briefly so that the plugins on both sides find each other.
    */
   lookBeforeLeaving(): Promise<void> | undefined {
     const { swim, settings } = this.#context
@@ -176,7 +179,8 @@ export class Seeds {
       header: () => ({ waiting: distance(), clusterId: clusterId.value }),
       onNameTaken: (holder) => this.#startup?.onNameTaken(this.#describe(holder)),
       onMemberList: (from, { waiting = 0, clusterId: id = 0, requester, responder, members }) => {
-        // A request comes from an arbitrary port, so the sender's address is looked up in its member list.
+        // A request comes from an ephemeral port, so `from` is not the sender's advertised address. Find the sender's
+        // own entry in the member list that it sent.
         const sender = requester && members.find(({ meta }) => instanceIn(meta) === requester)
         clusterId.merge(id)
         if (waiting > 0) clusterId.onWaiting(requester ?? responder ?? 0)
@@ -205,8 +209,8 @@ export class Seeds {
     })
     serf.on('reap', ({ member }) => this.#startup?.seeds.forget(member.node, this.#describe(member.peer)))
     swim.layer.onProbedAlone((prober) => this.#joinMember(prober))
-    // A node that is invited as a seed accepts. A node that is invited as a former member accepts only if it has seeds,
-    // and would otherwise start a cluster.
+    // An invitation is a member's request that this node join it. Accept if the member has this node as a seed. If the
+    // member only knew this node before, accept only if this node has seeds and is about to start a cluster.
     swim.layer.onInvited((inviter, isAsSeed) => {
       const isWelcome = isAsSeed || (settings.join.length > 0 && this.#startup?.state === 'candidate')
       if (isWelcome && !isLeaving()) this.#joinMember(inviter)
@@ -237,8 +241,9 @@ export class Seeds {
         }),
       onSeedsTried: () => this.#resolve.tried(),
       onReady: (hasFounded) => {
-        // Join a member if this node has not done so yet. Only its own join overrides what the members have recorded
-        // about an earlier process with its name, such as a removal.
+        // Join a member if this node has not sent a join of its own yet. The members may have recorded something about
+        // an earlier process with this node's name, such as a removal, and only a join by this node overrides that
+        // record.
         const member = this.#hasJoined ? undefined : swim.layer.randomLive()
         if (member !== undefined) this.#joinMember(member)
         if (hasFounded) clusterId.found()
@@ -308,7 +313,10 @@ export class Seeds {
     return lookup
   }
 
-  /** Joins an address, and reports the outcome. A former member also asks for the user events that it has missed. */
+  /**
+   * Joins an address, and reports the outcome. If this node has restarted from a snapshot, its first join also asks for
+   * the user events that it has missed.
+   */
   async #join(address: string, peer: PeerId): Promise<void> {
     const startedAt = this.#host.now()
     const replay = this.former.size > 0 && !this.#hasJoined
@@ -319,8 +327,9 @@ export class Seeds {
   }
 
   /**
-   * Joins a former member, if its member list has this node or a member of the snapshot. The address may belong to
-   * another cluster by now. It is resolved first, because a snapshot written by Serf may have host names.
+   * Joins a member from the snapshot. The address may belong to another cluster by now, so the join happens only if the
+   * member list there has this node or a member of the snapshot. The address is resolved first, because a snapshot
+   * written by Serf may have host names.
    */
   async #rejoin(address: string): Promise<void> {
     const { swim, settings, run } = this.#context
@@ -353,9 +362,9 @@ export class Seeds {
   }
 
   /**
-   * Exchanges member lists with the members that have restarted. Seeds that restart together join only each other, and
-   * reuse their old incarnation numbers, so this node would ignore their gossip. The exchange shows them their old
-   * records, which they refute with higher numbers.
+   * Exchanges member lists with the members that have restarted. Seeds that restart together join only each other and
+   * reuse their old incarnation numbers, so this node would ignore their gossip as outdated. The exchange shows each
+   * seed the record of its previous process, which the seed then refutes with a higher incarnation number.
    */
   #syncRestarted(theirs: readonly MemberView[]): void {
     const { layer } = this.#context.swim

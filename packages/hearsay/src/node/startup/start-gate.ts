@@ -1,9 +1,12 @@
 import type { Finding } from '../../transport/ports.ts'
 
-/** Delays a node's start-up. Until it has passed the gate, the node neither tries its seeds nor starts a cluster. */
+/**
+ * A condition that delays a node's start-up. Until the node has passed the gate, it neither tries its seeds nor starts
+ * a cluster.
+ */
 export interface StartGate {
   /** Why the node cannot pass. */
   readonly finding: Finding | undefined
-  /** Never rejects. See `NodeHost.isAddressNew` for the result. */
+  /** Resolves when the node may start, and never rejects. See `NodeHost.isAddressNew` for the result. */
   pass(): Promise<{ readonly isAddressNew: boolean }>
 }

@@ -74,7 +74,7 @@ const POLL_MS = 50
 
 /** The key that each request holds in a ring, because a request can pass the middleware twice. */
 const HELD_KEYS = new WeakMap<KeyOwners, WeakMap<IncomingMessage, string>>()
-/** The handlers of the requests that hold a key, by request and by response. */
+/** The running handlers of each request that holds a ring key. Both the request and its response map to them. */
 const HANDLERS = new WeakMap<object, RunningHandlers>()
 let frameworks: FrameworkHandlers | undefined
 const FORWARDS = new OperationChannel('hearsay:forward')
@@ -226,7 +226,10 @@ function forward({ ring, request }: Exchange, { name: member }: Member, hop: Hop
   )
 }
 
-/** Counts the promises of a request's handlers. A handler can keep running after its connection has closed. */
+/**
+ * Counts the pending promises of a request's handlers, because a handler can keep running after the request's
+ * connection has closed.
+ */
 class RunningHandlers implements Tracked {
   #pending = 0
 
@@ -239,8 +242,8 @@ class RunningHandlers implements Tracked {
 
   /**
    * Polls until the handler has called `response.end()`, or has had no pending promise for `ABORT_GRACE_MS`. Returns
-   * false if a promise is still pending after `timeoutMs`. Some never settle once the client has gone, such as
-   * Fastify's `reply`.
+   * false if a promise is still pending after `timeoutMs`. The timeout is needed because some promises, such as
+   * Fastify's `reply`, never settle once the client has disconnected.
    */
   async finished(response: ServerResponse, timeoutMs: number): Promise<boolean> {
     for (let waitedMs = 0, idleMs = 0; !response.writableEnded && idleMs < ABORT_GRACE_MS; waitedMs += POLL_MS) {

@@ -170,7 +170,10 @@ export class ServerDrain {
     await this.#waitForSockets(signal)
   }
 
-  /** Whether an earlier response has informed the client that this request will not run (RFC 9112, section 9.6). */
+  /**
+   * Returns whether a request was pipelined behind a response with `Connection: close`. That header has told the client
+   * that later requests will not run (RFC 9112, section 9.6).
+   */
   #isTooLate(request: IncomingMessage): boolean {
     if (!this.#isDraining || this.#byMessage.has(request)) return false
     const earlier = this.#lastResponses.get(request.socket)
@@ -182,7 +185,8 @@ export class ServerDrain {
     const response = output as ServerResponse
     if (response.headersSent || (output as Partial<ServerResponse>).req?.httpVersionMajor !== 1) return
     const { socket } = response.req
-    // Keep the socket half-open while the body is arriving. Some clients read the response only after sending it all.
+    // Keep the socket half-open while the request body is still arriving, because some clients read the response only
+    // after they have sent the whole body.
     socket.destroySoon = () => void socket.end(() => response.req.complete && socket.destroy())
     const earlier = this.#lastResponses.get(socket)
     if (earlier?.headersSent === false) earlier.setHeader('connection', 'keep-alive')

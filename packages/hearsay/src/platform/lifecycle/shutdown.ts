@@ -52,7 +52,8 @@ const DEADLINES = {
 } as const
 const DEFAULT_TIMEOUT_MS = 25_000
 /**
- * Without the option `timeoutMs`, requests get at most this long. Docker kills a process 10 seconds after the signal.
+ * The longest time that running requests get to finish, unless the option `timeoutMs` is set. It is short because
+ * Docker by default kills a process 10 seconds after the stop signal.
  */
 const DEFAULT_DRAIN_MS = 7000
 const PM2_KILL_TIMEOUT_MS = 1600

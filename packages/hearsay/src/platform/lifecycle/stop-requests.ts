@@ -88,7 +88,8 @@ export function onStopRequest(target: Stoppable): () => void {
     if (cluster.worker !== undefined) cluster.worker.exitedAfterDisconnect = true // or Node.js would exit at once
     stop('disconnect')
   }
-  // SIGHUP means that the terminal was closed. It is ignored if the application has its own listener for the signal.
+  // SIGHUP means that the terminal was closed, and starts a shutdown. If the application has its own SIGHUP listener,
+  // hearsay leaves the signal to that listener.
   const onHangUp = (): unknown => process.listeners('SIGHUP').every((other) => OWN_LISTENER in other) && stop('SIGHUP')
   const onMessage = (message: unknown): unknown => message === 'shutdown' && stop('message from PM2')
 
@@ -108,8 +109,9 @@ export function onStopRequest(target: Stoppable): () => void {
 }
 
 /**
- * Ends the process. After SIGHUP, the process ends by that signal, as it would without hearsay. `process.exit()` would
- * run pino's exit hook, which tries forever to write to the closed terminal.
+ * Ends the process. After SIGHUP, it raises that signal again, so that the signal kills the process as it would without
+ * hearsay. `process.exit()` is avoided in that case because it runs pino's exit hook, which tries forever to write to
+ * the closed terminal.
  */
 function exit(cause: string): void {
   if (cause === 'SIGHUP' && process.platform !== 'win32')

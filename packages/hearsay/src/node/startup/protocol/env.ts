@@ -7,7 +7,7 @@ export type State = 'waiting' | 'candidate' | 'conflict' | 'joining' | 'ready'
 export interface Outcome {
   readonly address: string
   readonly status: 'self' | 'member' | 'absent' | 'foreign' | 'silent' | 'locked' | 'pending'
-  /** Why it could not be joined. */
+  /** Why the seed could not be joined. */
   readonly reason?: string
 }
 
@@ -16,15 +16,20 @@ export interface StartupOptions {
   /** This node's address. */
   readonly self: string
   /**
-   * The entries of `join`. `isAnnounced` marks a source through which this node announces itself to other nodes.
-   * `listsSelf` marks a source that makes this node a seed.
+   * The entries of the option `join`. `isAnnounced` marks a discovery source through which this node also publishes its
+   * own address. `listsSelf` marks a source that counts as listing this node, which makes this node a seed.
    */
   readonly seeds: readonly { readonly text: string; readonly isAnnounced: boolean; readonly listsSelf: boolean }[]
-  /** The members of the snapshot: their addresses by name. */
+  /**
+   * The former members, which this node knew before it restarted, according to its snapshot. Maps names to addresses.
+   */
   readonly former: ReadonlyMap<string, string>
   /** Whether the node has the `partition` option. */
   readonly hasQuorum: boolean
-  /** From {@link graceOf}, or 0 if no member of a running cluster can be looking for this node. */
+  /**
+   * How long the node waits before it starts a cluster. It is the result of {@link graceOf}, or 0 if no member of a
+   * running cluster can be looking for this node.
+   */
   readonly graceMs: number
   readonly swim: Pick<SwimOptions, 'pauseToleranceMs' | 'probeIntervalMs'>
 }
@@ -39,11 +44,14 @@ export interface StartupEnv {
   /** The number of machines on which this node and the live members run. */
   machines(): number
   isAlive(address: string): boolean
-  /** Resolves a seed. Leads to `SeedWatcher.onAddresses()` and `SeedWatcher.onLookup()`. */
+  /** Resolves a seed to addresses. The results go to `SeedWatcher.onAddresses()` and `SeedWatcher.onLookup()`. */
   lookUp(seed: number, purpose: 'join' | 'watch'): void
-  /** Leads to `SeedWatcher.onOutcome()`. */
+  /** Tries to join the node at an address. The result goes to `SeedWatcher.onOutcome()`. */
   join(address: string): void
-  /** Joins an address, if the cluster there knows this node or one of its former members. */
+  /**
+   * Joins the node at an address, but only if that node's member list has this node or a member of this node's
+   * snapshot.
+   */
   rejoin(address: string): void
   /** Exchanges member lists with a member, by default a random one. */
   sync(address?: string): void
@@ -56,16 +64,16 @@ export interface StartupEnv {
   onSeedsTried(): void
   /** @param hasFounded - Whether this node has started the cluster. */
   onReady(hasFounded: boolean): void
-  /** Called with the former members that a restart of the whole cluster has not brought back. */
+  /** Called after the whole cluster has restarted, with the members of this node's snapshot that have not come back. */
   onMissing(members: readonly (readonly [name: string, address: string])[]): void
   /** Called after a round of attempts, once the node has waited long enough to warn about its seeds. */
   onStalled(): void
 }
 
 /**
- * Returns the grace period: how long a node waits before it starts a cluster. The period lets a running cluster find
- * the node first. A member of that cluster may be paused for all of `pauseToleranceMs`, and then needs a tick and a
- * round trip.
+ * Returns the grace period: how long a node waits before it starts a cluster, so that a running cluster can find the
+ * node first. A member of that cluster may be paused for all of `pauseToleranceMs`. The period is one probe interval
+ * longer, because the member then needs time to ping the node and get an answer.
  */
 export function graceOf({ pauseToleranceMs, probeIntervalMs }: StartupOptions['swim']): number {
   return Math.max(pauseToleranceMs, probeIntervalMs) + probeIntervalMs

@@ -2,15 +2,24 @@ import { randomFloat, sampleItems, shuffle } from 'hearsay-common'
 import { invariant } from '../../../core/invariant.ts'
 import { graceOf, type Outcome, type StartupEnv, type StartupOptions, type State, Timers } from './env.ts'
 
-/** The most addresses that are taken from one source, or tried at once. Any member returns the whole member list. */
+/**
+ * The maximum number of addresses that are taken from one seed source, or tried at once. The limit is harmless, because
+ * reaching one member is enough to get the whole member list.
+ */
 export const MAX_ADDRESSES = 100
 /** How many seeds or former members a node contacts at a time while it searches. */
 const BATCH = 3
-/** The longest delay between two rounds. */
+/** The maximum delay between two rounds of join attempts, for a node that is alone and for one that has peers. */
 const MAX_RETRY_MS = { alone: 15_000, member: 30_000 } as const
-/** How many members look for a missing seed per tick, on average: while a restart is likely, and later. */
+/**
+ * How many members of the cluster look for a missing seed in each tick (half a probe interval), on average. `recent`
+ * applies for `recentMs` after a member was lost, when a restart is likely. `later` applies otherwise.
+ */
 const WATCHERS = { recent: 8, later: 3, recentMs: 300_000 } as const
-/** Members that have left are invited back for `forMs`. Only the latest `max` of them are remembered. */
+/**
+ * For `forMs` after a member has left, this node asks any new process at that address to join the cluster again. Only
+ * the last `max` members that left are remembered.
+ */
 const DEPARTED = { forMs: 120_000, max: 8 } as const
 
 /** The result of the latest lookup of a seed. */
@@ -31,7 +40,8 @@ export interface SeedWatcherOwner {
 }
 
 /**
- * Keeps joining a node's seeds and its former members, and looks for seeds that restart, for as long as the node runs.
+ * Retries joining a node's seeds, and the members that it knew before it restarted. For as long as the node runs, it
+ * also pings missing seeds, so that a restarted seed finds the cluster.
  */
 export class SeedWatcher {
   readonly #env: StartupEnv
@@ -51,12 +61,15 @@ export class SeedWatcher {
   readonly #answeredAt = new Map<string, number>()
   /** The former members' addresses, in the order in which they will be tried. */
   readonly #former: string[]
-  /** The seeds that count as members, but have not answered since their connection broke. */
+  /**
+   * The addresses of the seeds that are still listed as members, but have not answered since this node's connection to
+   * them broke.
+   */
   readonly #disconnected = new Set<string>()
   #departed: { readonly name: string; readonly address: string; readonly until: number }[] = []
   #retryMs: number
   #lostAt = Number.NEGATIVE_INFINITY
-  /** Whether the current round, and the next one, also join the seeds that are members. */
+  /** Whether the current and the next round of join attempts also include the seeds that are already members. */
   #forces = { current: true, next: true }
   #wasAlone = true
 
@@ -78,7 +91,8 @@ export class SeedWatcher {
     const outcomeAt = (address: string): Outcome => {
       const status = address === self ? 'self' : this.#env.isAlive(address) && 'member'
       const last = this.#outcomes.get(address) ?? pending(address)
-      // An overdue join overrides older evidence, such as a refused connection or gossip that the seed is alive.
+      // While this node has no cluster, a join that has gone unanswered for too long makes the seed `pending` again.
+      // That overrides older evidence, such as a refused connection or gossip that the seed is alive.
       const isOverdue = !this.#owner.hasCluster && (this.#joiningSince.get(address) ?? Infinity) < overdueAt
       if (isOverdue && (status || last.status === 'absent')) return pending(address)
       return status ? { address, status } : last
@@ -88,7 +102,7 @@ export class SeedWatcher {
     )
   }
 
-  /** Whether some seed leads to no live member. */
+  /** Whether there is a seed with no live member at any of its addresses. */
   get hasMissingSeed(): boolean {
     return this.#watchedSeeds().some(({ isRunning }) => !isRunning)
   }
@@ -145,7 +159,7 @@ export class SeedWatcher {
 
   /** Call it when a lookup has ended. */
   onLookup(seed: number, lookup: Lookup): void {
-    // While the name servers fail, the last addresses are the best guess.
+    // If the lookup itself has failed, as in a DNS outage, keep the seed's previous addresses as the best guess.
     const hasFailed = lookup.addresses.length === 0 && lookup.failures.some(({ status }) => status === 'silent')
     this.#lookups[seed] = hasFailed ? { ...lookup, addresses: this.#lookups[seed]?.addresses ?? [] } : lookup
     const listed = new Set(this.#lookups.flatMap(({ addresses }) => addresses))
@@ -156,11 +170,16 @@ export class SeedWatcher {
     this.#watch()
   }
 
-  /** @param startedAt - When the join began. */
+  /**
+   * Records the outcome of an attempt to join a seed.
+   *
+   * @param startedAt - When the join began.
+   */
   onOutcome(outcome: Outcome, startedAt: number): void {
     const { address, status } = outcome
     this.#joiningSince.delete(address)
-    // A `locked` seed stays `locked` while it is down, because the cluster that refused this node's key may still run.
+    // A seed that has refused this node's key (`locked`) keeps that status while it is down, because the rest of its
+    // cluster may still be running.
     if ((status !== 'silent' && status !== 'absent') || this.#outcomes.get(address)?.status !== 'locked')
       this.#outcomes.set(address, outcome)
     if (status === 'member' || status === 'self') this.#answeredAt.set(address, startedAt)
@@ -179,7 +198,10 @@ export class SeedWatcher {
     this.#joiningSince.delete(address)
   }
 
-  /** Call it when another node claims this node's name. The members admit this node only if it joins again. */
+  /**
+   * Call it when another node claims this node's name. Makes the next round join even the seeds that are already
+   * members, because the cluster admits this node only if it joins again.
+   */
   onNameClaimed(): void {
     if (this.#forces.next || this.#lookups.length === 0) return
     this.#forces.next = true
@@ -191,21 +213,27 @@ export class SeedWatcher {
     this.#lostAt = this.#env.now()
     this.#watch()
     if (this.#owner.hasCluster) return
-    // Forget the old outcomes of seeds that are not alive, and try them again. A seed that was also waiting may have
-    // joined a cluster just before it went silent.
+    // Forget the old outcomes of seeds that are not alive, and try those seeds again. The outcomes may be stale,
+    // because a seed that was waiting for a cluster may have joined one just before it went silent.
     for (const { address, status } of this.#outcomes.values())
       if ((status === 'member' || status === 'absent') && !this.#env.isAlive(address) && this.#outcomes.delete(address))
         this.retrySoon()
   }
 
-  /** Treats a seed as missing when its connection breaks. A seed can restart before the failure detector notices. */
+  /**
+   * Treats a seed as missing as soon as the connection to it breaks, because a seed can restart before the failure
+   * detector notices.
+   */
   onConnectionLost(address: string): void {
     if (!this.#isListed(address)) return
     this.#disconnected.add(address)
     this.onMemberLost()
   }
 
-  /** A member that has left is invited back, because a deploy may have made it the new seed. */
+  /**
+   * Remembers a member that has left, so that this node can ask it to rejoin after a restart. A deploy may have made
+   * that member the new seed, and it would then start a second cluster.
+   */
   onMemberLeft(name: string, address: string): void {
     const until = this.#env.now() + DEPARTED.forMs
     this.#departed = [...this.#departed, { name, address, until }].slice(-DEPARTED.max)
@@ -228,8 +256,8 @@ export class SeedWatcher {
   }
 
   /**
-   * Pings missing seeds, which is cheaper than a round of joins. The ticks stop once all seeds are members, and no
-   * departed member is left to invite.
+   * Pings missing seeds, which is cheaper than a round of joins. Also asks the members that have recently left to
+   * rejoin. The timer stops once this node is ready and has neither kind of node to contact.
    */
   #onTick(): void {
     const env = this.#env
@@ -258,8 +286,9 @@ export class SeedWatcher {
   }
 
   /**
-   * Returns the seeds to watch, each with its addresses at which no member is running. An answer shortly after the loss
-   * of a member is ignored, because a member that has left may still answer for a while.
+   * Returns the seeds to watch, each with the addresses at which no member is running. An answer from an address shows
+   * a running member only if it came well after the last loss of a member, because a member that has left may still
+   * answer for a while.
    */
   #watchedSeeds(): { seed: number; isRunning: boolean; absent: string[] }[] {
     const { self, seeds, swim } = this.#options

@@ -10,13 +10,14 @@ const TRANSITIONS: Readonly<Record<State, readonly State[]>> = {
   joining: ['ready'],
   ready: [],
 }
-/** A longer chain of nodes that wait for each other is treated as a cycle. */
+/** If a chain of nodes, each waiting for the next as its seed, is longer than this, it is treated as a cycle. */
 const MAX_CHAIN = 8
 /** The most waiting peers that a node remembers. */
 const MAX_WAITING = 1024
 /**
- * A node polls its seeds at most this often per tick, and stops after this many polls in which no distance has grown.
- * Polls are limited because each carries a member list.
+ * Limits how a waiting node polls its seeds for their `distance`, because each poll carries a whole member list. The
+ * node polls at most this many times per tick (half a probe interval). It stops after this many polls in which no
+ * distance has grown.
  */
 const POLLS = 10
 /** How long a starting node waits for a silent seed. */
@@ -27,9 +28,12 @@ export class Startup implements SeedWatcherOwner {
   state: State = 'waiting'
   /** In the state `conflict`: the address of the member that has this node's name. */
   rival: string | undefined
-  /** Whether any seed has been a member. */
+  /** Whether this node has ever seen one of its seeds as a live member. */
   hasMetSeed = false
-  /** Whether this node started its cluster without a seed that is still silent. That seed may be in another cluster. */
+  /**
+   * Whether this node started its cluster without hearing from some seed, and still has not heard from it. That seed
+   * may be running a second cluster.
+   */
   mayBeSplit = false
   readonly seeds: SeedWatcher
   readonly #env: StartupEnv
@@ -39,14 +43,14 @@ export class Startup implements SeedWatcherOwner {
   readonly #timers: Timers<'former' | 'silence' | 'grace' | 'conflict' | 'member' | 'poll'>
   /** The {@link distance} that each waiting peer has reported. */
   readonly #waiting = new Map<string, number>()
-  /** The members of the snapshot that are running. */
+  /** The names of the members in this node's snapshot that are running now. */
   readonly #returned = new Set<string>()
   #candidateSince = 0
   #pollsLeft = 0
   /** The seed that has not answered the latest poll yet. */
   #polled: string | undefined
   #hasTriedSeeds = false
-  /** Whether other nodes have waited with this one, as they do when a whole cluster starts. */
+  /** Whether this node has met a peer that was also waiting for a cluster, as happens when a whole cluster starts. */
   #isColdStart = false
 
   constructor(env: StartupEnv, options: StartupOptions) {
@@ -76,8 +80,8 @@ export class Startup implements SeedWatcherOwner {
   }
 
   /**
-   * The milliseconds until this node starts a cluster without its silent seeds. It is 0 unless silent seeds are the
-   * only obstacle.
+   * The milliseconds until this node stops waiting for its unresponsive seeds and starts a cluster. It is 0 unless
+   * those seeds are the only thing that keeps the node from starting one.
    */
   get startsInMs(): number {
     if (this.hasCluster || this.#judge(false).mayStart || !this.#judge(true).mayStart) return 0
@@ -86,8 +90,8 @@ export class Startup implements SeedWatcherOwner {
 
   start(): void {
     const { seeds, former, graceMs } = this.#options
-    // This timer fires early, so that the grace period after it ends four ticks after `SEED_TIMEOUT_MS`. A seed that
-    // returns just before the timeout needs those ticks to answer.
+    // The node should start a cluster four ticks after `SEED_TIMEOUT_MS`, because a seed that returns just before the
+    // timeout needs that long to answer. The grace period follows this timer, so `graceMs` is subtracted.
     this.#timers.set('silence', Math.max(0, SEED_TIMEOUT_MS + 4 * this.#tickMs - graceMs), () => this.#update())
     if (seeds.length + former.size > 0) this.seeds.retry()
     if (former.size > 0) this.#timers.set('former', this.#tickMs, () => this.#update())
@@ -99,7 +103,7 @@ export class Startup implements SeedWatcherOwner {
     this.seeds.stop()
   }
 
-  /** Starts a cluster, whatever the seeds say. Returns false if this node has one. */
+  /** Starts a cluster without waiting for the seeds. Returns false if this node is already in a cluster. */
   bootstrap(): boolean {
     if (this.hasCluster) return false
     this.#becomeReady(true)
@@ -149,8 +153,8 @@ export class Startup implements SeedWatcherOwner {
   }
 
   /**
-   * Restarts the grace period. Call it on a probe or an invitation, which shows that a cluster is running. This node
-   * must not start another cluster while it joins the sender.
+   * Restarts the grace period, so that this node does not start a second cluster while it joins a running one. Call it
+   * when a member of a running cluster has probed this node, or has asked it to join.
    */
   onFound(): void {
     this.#candidateSince = this.#env.now()
@@ -174,7 +178,7 @@ export class Startup implements SeedWatcherOwner {
     })
   }
 
-  /** Call it when a member is suspected, or with its name when it is gone. */
+  /** Call it without `name` when a member is suspected, and with `name` when a member is gone. */
   onMemberLost(name?: string): void {
     if (name !== undefined) this.#returned.delete(name)
     this.seeds.onMemberLost()
@@ -258,7 +262,10 @@ export class Startup implements SeedWatcherOwner {
     this.#env.onSeedsTried()
   }
 
-  /** Asks the seed with the lowest distance again, which quickly reveals a cycle. Distances up to 2 are normal. */
+  /**
+   * Polls the seed with the lowest {@link distance}. If nodes wait for each other in a cycle, polling makes their
+   * distances rise faster, so the cycle is detected sooner. A distance up to 2 is normal, and causes no poll.
+   */
   #poll(distance: number): void {
     if (distance <= 2 || this.#pollsLeft === 0 || this.#polled !== undefined || this.#timers.has('poll')) return
     this.#timers.set('poll', this.#tickMs / POLLS, () => {
@@ -272,7 +279,9 @@ export class Startup implements SeedWatcherOwner {
   }
 }
 
-/** Returns whether a cluster that this node has not reached may be running at a seed. */
+/**
+ * Returns whether a seed's outcome leaves open that the seed is in a running cluster which this node has not reached.
+ */
 export function mayHideCluster({ status }: Outcome): boolean {
   return status === 'silent' || status === 'locked' || status === 'pending'
 }
