@@ -4,10 +4,16 @@ import { Limiter, type LimiterOptions, type ShardedMapSource, type Sum } from '.
 
 export type { LimiterOptions } from '../../features/sharded-map/index.ts'
 
-/** Holds the longest window of each prefix on a map. The CommonJS and the ESM build share this symbol. */
+/**
+ * The property of a map that holds the longest window of each prefix. The symbol is registered globally, so that the
+ * CommonJS and the ESM build find the same property.
+ */
 const WINDOWS = Symbol.for('hearsay.rateLimitWindows')
 const CONFLICT = 'rate limiters with different windows share their counts: give each limiter its own store and prefix'
-/** Counts the stores that were given a promise of a map, and so cannot be identified by the map's name. */
+/**
+ * Numbers the stores that were given a promise of a map. Such a store puts its number in its `prefix`, because the
+ * map's name is not known yet.
+ */
 let promises = 0
 
 /** A client's requests in its current window. */
@@ -67,7 +73,8 @@ export class RateLimitStore {
 
   /** Takes one request back. The count stays at 0 if its window has ended meanwhile. */
   async decrement(key: string | number): Promise<void> {
-    // express-rate-limit calls this when a response ends, where a rejection would stop the process.
+    // The error becomes a warning, because express-rate-limit calls this method when a response ends, and a rejection
+    // there would stop the process.
     await this.#limiter.refund(key).catch((error: Error) => process.emitWarning(error))
   }
 

@@ -28,7 +28,8 @@ export interface SessionStoreOptions {
   /** Whether a session ends `maxAge` after it was last saved, however often it is used. Default: `false`. */
   readonly disableTouch?: boolean | undefined
   /**
-   * How long an operation may take, in milliseconds. After a crash, a change can wait for 6 seconds. Default: 30,000.
+   * How long an operation may take, in milliseconds. After a member has crashed, a write may wait for 6 seconds.
+   * Default: 30,000.
    */
   readonly timeoutMs?: number | undefined
 }
@@ -47,11 +48,14 @@ interface Stored {
   /** The cookie's `expires` and `originalMaxAge`, as they appear in `text`. */
   readonly expires: unknown
   readonly maxAge: unknown
-  /** The earliest time at which the session ends, on the map's clock, or -Infinity if it may never have been saved. */
+  /**
+   * The session lasts at least until this time, by the map's `now()`. It is -Infinity if the session may never have
+   * been saved.
+   */
   readonly endsAt: number
-  /** The version of its entry, if it was loaded. */
+  /** The version of the session's entry in the map. Set only if the session was loaded. */
   readonly version?: number | undefined
-  /** The cookie's `expires` when it was loaded, by `Date.now()`. */
+  /** The cookie's `expires` at the time when the session was loaded, in milliseconds since the Unix epoch. */
   readonly cookieExpiry?: number | undefined
 }
 
@@ -72,7 +76,10 @@ const DAY_MS = 86_400_000
 const SLACK = 0.01
 /** A renewal that is not urgent waits up to this long, so that many renewals are sent together. */
 const BATCH_MS = 1000
-/** The time that delayed renewals need to reach a key's owner, once the key is available again. */
+/**
+ * How long the removal of an expired session waits after a slow reply, so that renewals that were delayed too can reach
+ * the key's owner first.
+ */
 const RETRY_MS = 1000
 /** A renewal that a full disk has refused is repeated after this time. */
 const DISK_RETRY_MS = 5000
@@ -80,8 +87,8 @@ const DISK_RETRY_MS = 5000
 const RETURNED = { type: OPERATIONS.renew, condition: CONDITIONS.present, ttlMs: Infinity, argument: 0, isUsed: true }
 /**
  * How long the key of an expired session stays in the map, so that a request that was already running can still save
- * it. The store can therefore refuse to save a loaded session whose key is missing. That keeps a slow request from
- * undoing a logout.
+ * the session. Because of this delay, the store can treat a missing key as a logout, and refuse to save the session. A
+ * slow request therefore cannot undo a logout.
  */
 const GRACE_MS = 300_000
 /**
@@ -89,7 +96,7 @@ const GRACE_MS = 300_000
  * the clock, so it drifts slightly.
  */
 const DRIFT_MS = 100
-/** The property in which a session is stored with an id that is too long for a key. */
+/** If a session's id is too long for a key, the key is a hash, and the stored session has its id in this property. */
 const LONG_ID = 'hearsay:id'
 const MAX_COOKIE_IDS = 4096
 const RULES = { ttlMs: numbers(1, MAX_TTL_MS), disableTouch: 'boolean', timeoutMs: STORE_TIMEOUT } as const
@@ -113,13 +120,19 @@ export class SessionStore extends Store {
   readonly #ttlMs: number
   readonly #disableTouch: boolean
   readonly #limits: CallOptions
-  /** The stored state of each loaded or saved session object. With express-session, an unlisted session is new. */
+  /**
+   * The stored state of each loaded or saved session object. With express-session, a session that is not in here is
+   * new.
+   */
   readonly #stored = new WeakMap<object, Stored>()
   /** When a cookie names an unknown session, express-session generates a new id. Maps that id to the cookie's id. */
   readonly #cookieIds = new BoundedMap<string, string>(MAX_COOKIE_IDS)
-  /** The ring's clock when express-session created each new session. */
+  /** The time at which express-session created each new session, on the clock that the map's members share. */
   readonly #createdAt = new WeakMap<object, number>()
-  /** The ids that clients have lately sent back, and those that have replaced them in `regenerate()`. */
+  /**
+   * The session ids that clients have recently sent back in a cookie, and the new ids that `regenerate()` has given
+   * those sessions. These sessions are saved as used, so a full map evicts them last.
+   */
   readonly #returned = new BoundedMap<string, true>(MAX_COOKIE_IDS)
   /** For each session with a renewal in flight: the time at which the renewed session will expire. */
   readonly #renewing = new Map<string, number>()
@@ -127,7 +140,8 @@ export class SessionStore extends Store {
   readonly #batch = new Map<string, Operation>()
   /**
    * The session id that the current request could not find, if an unreachable member may have that session. Fastify
-   * gives such a request a new session, and its logout would destroy only the new one.
+   * gives such a request a new session. The store remembers the old id, because a logout would otherwise destroy only
+   * the new session.
    */
   readonly #missed = new AsyncLocalStorage<string>()
   /** How long a session that only the other side of a partition has may still last. */
@@ -204,8 +218,9 @@ export class SessionStore extends Store {
     const missed = this.#missed.getStore()
     this.#cookieIds.delete(id)
     return this.#run(async () => {
-      // A callback can run in another request's async context, so `missed` may belong to another client. It is ignored
-      // if the session that is being destroyed exists.
+      // `missed` is the id of a session that this request could not find. It may belong to another client, because a
+      // callback can run in another request's async context. It is therefore destroyed only if the session `id` does
+      // not exist.
       const isMissed = missed !== undefined && (await this.#load(keyOf(id))) === null
       const ids = [id, cookieId ?? (isMissed ? missed : [])].flat()
       await Promise.all(ids.map((one) => this.#destroy(keyOf(one))))
@@ -213,7 +228,8 @@ export class SessionStore extends Store {
   }
 
   /**
-   * Restarts a session's TTL, and shortens it only if the cookie's lifetime is shorter than the one that was loaded.
+   * Restarts a session's TTL. The TTL gets shorter only if the cookie's lifetime has been reduced since the session was
+   * loaded.
    */
   override touch(id: string, session: object): Promise<void>
   override touch(id: string, session: object, callback?: SessionCallback): void
@@ -303,12 +319,13 @@ export class SessionStore extends Store {
     const { expires, originalMaxAge: maxAge } = cookie ?? {}
     const leftMs = entry.ttlMs > GRACE_MS ? entry.ttlMs - GRACE_MS : renewedUntil - now
     if (leftMs <= 0) return !isForClient || (await this.#end(key, entry.version)) ? null : this.#load(key, true)
-    // A session's first read protects it from eviction. The holders' notices of a read can be lost, so the first read
-    // is also recorded with a write.
+    // A session that has been read is evicted last. The first read is also recorded with a write, because the message
+    // that reports a read to the other members can be lost.
     if (entry.isFirstUse) this.#sendRenewal(key, RETURNED)
     if (key.startsWith(HASHED)) delete session[LONG_ID]
     let cookieExpiry = expiryOf(session)
-    // A renewal changes only the TTL, and Fastify refuses a session whose `expires` has passed.
+    // Move `expires` forward if it has passed or is about to, because Fastify would refuse the session. The stored
+    // `expires` can be outdated, because a renewal changes only the key's TTL.
     if (cookie && typeof maxAge === 'number' && (cookieExpiry ?? Infinity) <= Date.now() + 1000) {
       cookieExpiry = Date.now() + leftMs
       Object.assign(cookie, { expires: new Date(cookieExpiry).toISOString() })
@@ -348,15 +365,16 @@ export class SessionStore extends Store {
   async #save(id: string, session: AnySession, expected?: string): Promise<void> {
     const key = keyOf(id)
     const missed = this.#missed.getStore()
-    // The response replaces the cookie of a session that could not be found. That may be a logout through
-    // `regenerate()`, so the old session is destroyed.
+    // The request's cookie names a session that could not be found, and the response will replace that cookie. Destroy
+    // the old session, because the request may be a logout through `regenerate()`.
     if (missed !== undefined && missed !== id && hasCookieOf(session, missed)) await this.#destroy(keyOf(missed))
     const prefix = expected === undefined ? undefined : `${markOf(id, expected)}{`
     const isEnded = expected !== undefined && (expiryOf(session) ?? Infinity) <= Date.now()
     const lifeMs = isEnded ? 0 : this.#lifetimeOf(session)
     const json = JSON.stringify(key.startsWith(HASHED) ? { ...session, [LONG_ID]: id } : session)
     const text = markOf(id, generationOf(session)) + json
-    // `resave` in express-session and `rolling` in Fastify save at every request, with only a later `expires`.
+    // With `resave` in express-session or `rolling` in Fastify, every request saves its session, even if only `expires`
+    // has changed. Such a save is turned into a renewal of the TTL.
     const mayRenew =
       lifeMs >= 1 && !this.#disableTouch && this.#stored.get(session)?.text !== '' && text.startsWith(prefix ?? '')
     const isUnmodified = mayRenew && typeof session.isModified === 'function' && !session.isModified()
@@ -396,7 +414,8 @@ export class SessionStore extends Store {
   }
 
   /**
-   * Returns undefined if there is nothing to do.
+   * Renews or shortens a session's TTL, or destroys the session if its lifetime is over. Returns undefined if the
+   * caller has nothing to wait for.
    * @param loaded - The object that the store has returned for the session.
    */
   #touch(key: string, session: AnySession, loaded: object): Promise<unknown> | undefined {
@@ -487,7 +506,10 @@ function parse(text: string): AnySession {
   return JSON.parse(text.startsWith(GENERATION_MARK) ? text.slice(text.indexOf('{')) : text) as AnySession
 }
 
-/** Returns whether the text of a session differs from the stored one by no more than a renewal. */
+/**
+ * Returns whether `text` equals the stored session, apart from a later `expires` and a slight drift of
+ * `originalMaxAge`.
+ */
 function isUnchanged(stored: Stored | undefined, { cookie }: AnySession, text: string): boolean {
   if (stored === undefined) return false
   const { text: before, expires, maxAge } = stored
@@ -506,7 +528,7 @@ function isFromCookie(session: AnySession, id: string): boolean {
   return cookiesOf(session).some((value) => value.includes(`${id}.`))
 }
 
-/** Like {@link isFromCookie}, but also for version 11.2, whose cookie has the id in base64. */
+/** Like {@link isFromCookie}, but also works with `@fastify/session` 11.2, whose cookie has the id in base64. */
 function hasCookieOf(session: AnySession, id: string): boolean {
   const encoded = cookiesOf(session).map((value) => Buffer.from(value.split('.')[1] ?? '', 'base64url').toString())
   return isFromCookie(session, id) || encoded.some((text) => text.includes(JSON.stringify(id)))
@@ -519,7 +541,7 @@ function cookiesOf(session: AnySession): string[] {
   return Object.values(cookies ?? {})
 }
 
-/** An application that calls the store itself may pass a number. */
+/** Returns the map key for a session id. An application that calls the store directly may pass a number as the id. */
 function keyOf(id: string | number): string {
   return fitKey(String(id))
 }
@@ -530,7 +552,10 @@ function expiryOf({ cookie }: AnySession): number | undefined {
   return cookie?.expires ? new Date(cookie.expires).getTime() : undefined
 }
 
-/** `@fastify/session` 11.2 regenerates a session under the same id, with a new generation. */
+/**
+ * Returns the generation of a session. `@fastify/session` 11.2 keeps the id when it regenerates a session, and changes
+ * only the generation.
+ */
 function generationOf(session: AnySession): string | undefined {
   return (Reflect.get(session, '__fastifySessionMetadata') as { generation?: string } | undefined)?.generation
 }

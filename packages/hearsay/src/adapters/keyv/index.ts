@@ -20,7 +20,8 @@ import {
 export interface KeyvStoreOptions {
   /**
    * Whether a full map makes room by evicting entries: first those that nobody has read, and then the least recently
-   * used. With `false` it refuses the write, as a list of revoked tokens needs. Default: `true`.
+   * used. With `false`, a full map refuses the write instead. Use `false` for entries that must not disappear, such as
+   * revoked tokens. Default: `true`.
    */
   readonly evict?: boolean | undefined
   /** How long an operation may take, in milliseconds. Default: 30,000. */
@@ -76,8 +77,9 @@ export class KeyvStore {
     this.#isShared ||= isOtherKeyv && namespace !== this.#namespace
     this.#listenersAtNamespace = listeners
     this.#namespace = namespace
-    // A shared adapter keeps its prefix, and relies on Keyv's own prefix to separate the keys. The namespace is
-    // escaped, so that no adapter's prefix starts with another's.
+    // If several `Keyv` instances share this adapter, its prefix stays the same, and only Keyv's own key prefix
+    // separates their keys. Otherwise the prefix is the namespace, escaped so that no adapter's prefix starts with
+    // another adapter's prefix.
     if (this.#isShared) this.#map.use(async (map) => map.warn('ERR_BAD_OPTION', SHARED)).catch(() => {})
     else this.#prefix = `${fitPrefix(encodeURIComponent(namespace ?? ''))}::`
   }

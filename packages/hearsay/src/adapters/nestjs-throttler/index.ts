@@ -34,7 +34,10 @@ export class ThrottlerStore {
     this.#limiter = new Limiter(map, options, 'nestjs')
   }
 
-  /** Counts a request. The first one over the limit blocks the client for `blockMs`, and then a new window starts. */
+  /**
+   * Counts a request. The first request over the limit blocks the client for `blockMs`. A new window starts after the
+   * block.
+   */
   async increment(key: string, ttlMs: number, limit: number, blockMs: number, name: string): Promise<ThrottlerRecord> {
     const penalty = blockMs > 0 ? { limit, blockMs, factor: 0 } : undefined
     const sum = await this.#limiter.child(name).add(key, 1, ttlMs, penalty)

@@ -6,7 +6,7 @@ import flexible, {
 } from 'rate-limiter-flexible'
 import { Limiter, type ShardedMapSource, type Sum } from '../../features/sharded-map/index.ts'
 
-/** The options of rate-limiter-flexible's limiters. Those with the same `keyPrefix` share their counts. */
+/** The usual options of a rate-limiter-flexible limiter. Limiters with the same `keyPrefix` share their counts. */
 export interface RateLimiterHearsayOptions extends IRateLimiterStoreOptions {
   /** A map for rate limiters only, or a promise of it. */
   storeClient: ShardedMapSource
@@ -17,7 +17,10 @@ export interface RateLimiterHearsayOptions extends IRateLimiterStoreOptions {
   timeoutMs?: number | undefined
 }
 
-/** The package documents this base class for other stores, but exports only its type. */
+/**
+ * The base class for custom stores. It is taken from a built-in subclass, because rate-limiter-flexible exports only
+ * its type.
+ */
 const StoreLimiter: typeof RateLimiterStoreAbstract = Object.getPrototypeOf(flexible.RateLimiterMemcache) as never
 
 /**
@@ -31,7 +34,7 @@ const StoreLimiter: typeof RateLimiterStoreAbstract = Object.getPrototypeOf(flex
  */
 export class RateLimiterHearsay extends StoreLimiter {
   readonly #limiter: Limiter
-  /** Whether the base class is in a step of `consume()`. */
+  /** Whether the base class is running `consume()` or `_afterConsume()`, which `_upsert()` treats specially. */
   #isConsuming = false
 
   /** @throws {HearsayError} `ERR_BAD_OPTION` */

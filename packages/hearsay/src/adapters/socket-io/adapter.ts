@@ -139,7 +139,8 @@ export class HearsayAdapter extends Adapter implements Receiver {
   #onEmit(args: unknown, response: Response | undefined): void {
     if (!Array.isArray(args) || args[0] === undefined) return response?.end()
     const ack = response ? [(value: unknown) => this.#respond(response, value)] : []
-    // The namespace's own `emit()` sends to the clients.
+    // Call the local listeners through `EventEmitter`, because the namespace's own `emit()` would send the event to the
+    // clients.
     EventEmitter.prototype.emit.call(this.nsp, args[0], ...args.slice(1), ...ack)
   }
 

@@ -47,7 +47,8 @@ export class YjsDocument {
    */
   #mirror(): Y.Doc {
     const doc = new Y.Doc()
-    // Without this private field, `refuseEdits()` would let later edits get lost without an error.
+    // Check that Yjs still has the private field `_transaction`, because `refuseEdits()` depends on it. Without the
+    // field, edits of a detached document would be lost without an error.
     if (Reflect.get(doc, '_transaction') !== null)
       throw new HearsayError(
         'ERR_UNSUPPORTED',

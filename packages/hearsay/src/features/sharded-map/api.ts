@@ -145,8 +145,9 @@ export interface ShardedMapEntry<T = unknown> {
 /** The events of a sharded map. */
 export interface ShardedMapEvents extends HandleEvents {
   /**
-   * All members that had some of the keys are gone, so those keys are now empty. Without `requireQuorum`, the members
-   * may only be behind a partition, and their keys return with them.
+   * Emitted when some keys have become empty, because all members that had copies of them are gone. Without
+   * `requireQuorum`, those members may just be on the other side of a partition. The keys then return when the
+   * partition heals.
    */
   loss: [loss: { readonly members: readonly string[] }]
 }

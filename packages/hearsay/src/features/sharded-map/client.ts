@@ -23,7 +23,10 @@ import {
   STATUSES,
 } from './wire.ts'
 
-/** The longest timeout of an operation. Retries must end before the owner forgets the result of the first attempt. */
+/**
+ * The longest timeout of an operation. It is limited because retries must end before the key's owner forgets the result
+ * of the first attempt.
+ */
 export const MAX_TIMEOUT_MS: number = RESULT_MS / 2
 /** A member that has not answered for this long is slow. */
 export const SLOW_MS = 150
@@ -32,12 +35,13 @@ export const MOVING_MS = 1000
 /** How long a `peek` waits for this node's earlier writes of its key. */
 const ORDER_MS = 25
 /**
- * How long after its grace period a node still counts as starting. After that, a node without a cluster or a quorum
- * counts as cut off.
+ * A new node may wait for a grace period before it starts a cluster. For this much longer, the node still counts as
+ * starting. After that, a node without a cluster or a quorum counts as cut off, and operations with `failsFast` fail at
+ * once.
  */
 const STARTING_MS = 3000
 const BACKOFF_MS = { min: 2, max: 500 } as const
-/** The most operations that wait behind another one on their key. */
+/** The most operations that may be queued behind an earlier operation on the same key: per key, and in total. */
 const MAX_QUEUED = { perKey: 50_000, total: 250_000 } as const
 /**
  * After this many local operations, the client yields to the event loop. Local operations need no I/O, so a loop of
@@ -50,9 +54,9 @@ const SLAB = new Slab()
 export interface CallOptions extends RequestOptions {
   /** Whether the operation fails at once if this node knows that it is cut off from the cluster. */
   readonly failsFast?: boolean
-  /** Whether a `peek` overtakes this node's earlier operations on its key at once. */
+  /** Whether a `peek` is sent at once, without waiting for this node's earlier operations on the same key. */
   readonly isUnordered?: boolean
-  /** Runs once if the key's owner has been silent for `afterMs`. The operation goes on. */
+  /** `run` is called once if the key's owner has been silent for `afterMs`. That does not cancel the operation. */
   readonly fallback?: { readonly afterMs: number; run(): void }
 }
 
@@ -90,7 +94,7 @@ class Call {
   }
 }
 
-/** Some calls on one key, which take effect together and once. */
+/** A batch of calls on one key. The calls take effect together, and only once even if the request is retried. */
 class Request implements Batch {
   readonly key: string
   readonly shard: number
@@ -162,7 +166,10 @@ export class MapClient {
     this.#startsUntil = holder.context.host.now() + graceMs + STARTING_MS
   }
 
-  /** Returns the response to an operation, at once if it is a read of this node's copy. */
+  /**
+   * Runs an operation, and returns its response. The result is synchronous if this node can answer a read from its own
+   * copy.
+   */
   run(key: string, operation: Operation, options: CallOptions): Uint8Array | Promise<Uint8Array> {
     const { node, ownership, counters } = this.#holder.context
     counters.requests++
@@ -226,8 +233,8 @@ export class MapClient {
   }
 
   /**
-   * Returns the request for which an operation must wait. A `peek` does not wait for renewals, which leave the value as
-   * it is.
+   * Returns the earlier request on the same key that an operation must wait for, if any. A `peek` does not wait for
+   * renewals, because they do not change the value.
    */
   #precedes(key: string, operation: Operation): Request | undefined {
     const current = this.#byKey.get(key)
@@ -245,8 +252,8 @@ export class MapClient {
     if (waitMs <= 0) return this.#cancel(call, this.#timeout(call, timeoutMs))
     if (fallback !== undefined) {
       const silentMs = this.silentMs(call.request?.shard ?? shardOf(call.key))
-      // A process that has just started waits longer before it falls back. It knows no counts yet, so its fallback
-      // would start every client at zero.
+      // A process that has just started waits longer before it runs the fallback, which counts requests locally. The
+      // reason is that the process knows no counts yet, so it would start every rate-limited client at zero.
       const movingMs = Math.max(Math.max(fallback.afterMs, MOVING_MS) - ageMs, this.#startsUntil - now)
       const leftMs = Math.min(fallback.afterMs - silentMs, movingMs)
       if (leftMs > 0) waitMs = Math.min(waitMs, leftMs)
@@ -312,7 +319,10 @@ export class MapClient {
     if (attempt.ticket === 0) attempt.onReply(RETRY)
   }
 
-  /** Returns the owner for a write. A read prefers this node, and then the holders that are not slow. */
+  /**
+   * Chooses the member to send a request to. A write goes to the key's owner. A read prefers this node, and then the
+   * members with a copy that are not slow.
+   */
   #choose({ key, shard, sequence, first, attempts, refusals }: Request): string | undefined {
     const { context, shards } = this.#holder
     const owner = context.ownership.placement.owner(shard)?.name
@@ -413,8 +423,8 @@ export class MapClient {
   #cancel(call: Call, error: HearsayError): void {
     const { request, operation } = call
     this.#end(call, error)
-    // `ERR_EMPTY_RING` promises that the write never runs. Its request is therefore dropped, and the remaining calls
-    // are sent in a new request.
+    // `ERR_EMPTY_RING` promises the caller that its write will never run. The whole request that contains the write is
+    // therefore dropped, and the request's other calls are sent in a new request.
     const isWithdrawn = error.code === 'ERR_EMPTY_RING' && !isRead(operation)
     if (request !== undefined && (request.calls === 0 || isWithdrawn)) this.#finish(request)
     else this.#waiters.notify()
@@ -475,8 +485,8 @@ export class MapClient {
   }
 
   /**
-   * Returns `error`, which tells the caller that nothing has changed. If an earlier attempt may have run, returns
-   * `ERR_MEMBER_LOST` instead.
+   * Chooses the error for a failed request. That is normally `error`, which tells the caller that nothing has changed.
+   * If an earlier attempt may have run, it is `ERR_MEMBER_LOST` instead.
    */
   #definite<E extends Error>(request: Request | undefined, error: E): E | HearsayError {
     return request?.isRetry === true

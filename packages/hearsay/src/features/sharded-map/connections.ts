@@ -33,7 +33,7 @@ export interface Attempt {
   onReply(reply: Reply): void
 }
 
-/** Cancels an {@link Attempt} or a timer. */
+/** Identifies an {@link Attempt} or a timer, so that it can be canceled. */
 export type Ticket = number
 
 interface Outgoing extends MapMessage {
@@ -56,7 +56,7 @@ class Connection {
    */
   promptId = 0
   answeredId = 0
-  /** The time since which the member has been silent with a prompt request unanswered, or Infinity. */
+  /** Since when the member has sent nothing although it owes an immediate reply (see `promptId`), or Infinity. */
   silentSince = Number.POSITIVE_INFINITY
 
   constructor(peer: PeerId, name: string) {
@@ -205,7 +205,9 @@ export class Connections {
     for (const attempt of attempts) attempt.onReply(INTERRUPTED)
   }
 
-  /** Returns the message that takes one more item. */
+  /**
+   * Returns the outgoing message to which the next request or reply is added. Starts a new message if the last is full.
+   */
   #messageFor(connection: Connection, payloadBytes: number): Outgoing {
     const { outbox } = connection
     let message = outbox[outbox.length - 1]

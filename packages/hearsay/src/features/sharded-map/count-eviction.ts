@@ -28,7 +28,7 @@ interface Victim {
 export class CountEviction {
   readonly #holder: Holder
   readonly #countOf: (entry: Entry) => Count | undefined
-  /** The next victims, the lowest count last. */
+  /** The counts to evict next, sorted so that the lowest count is last. */
   #victims: Victim[] = []
 
   /** @param countOf - Returns undefined for an entry that is not a count. */

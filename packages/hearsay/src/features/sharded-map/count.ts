@@ -11,7 +11,7 @@ const MAX_RANK = 65_536
 /** Ends a limiter's prefix in the key of a count. */
 export const SEPARATOR = '|'
 
-/** Returns the start of a count's key that names its limiter, with the separator. */
+/** Returns the limiter's prefix from the key of a count, including the separator. */
 export function prefixOf(key: string): string {
   return key.slice(0, key.lastIndexOf(SEPARATOR) + 1)
 }
@@ -31,7 +31,8 @@ export interface Sum extends Omit<Count, 'expiresAt'> {
 }
 
 /**
- * Returns a count after a `count` operation. The owner and a member that counts locally both use this.
+ * Applies a `count` operation, and returns the new count. Both the key's owner and a member that counts locally use
+ * this function.
  * @param leftMs - For a late operation: what is left of the window in which the requests were answered.
  */
 export function applyCount(
@@ -63,7 +64,7 @@ export function applyCount(
   return { value, expiresAt: startsEarlier ? Math.min(expiresAt, now + leftMs) : expiresAt, isBlocked }
 }
 
-/** Returns a count as it is reported at a time. */
+/** Converts a count to a {@link Sum}, which has the time that is left in the window at `now`. */
 export function sumOf({ value, expiresAt, isBlocked }: Count, now: number): Sum {
   return { value, ttlMs: roundTtl(expiresAt - now), isBlocked }
 }

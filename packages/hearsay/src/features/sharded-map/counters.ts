@@ -6,7 +6,7 @@ import type { MapService } from './map-service.ts'
 import { shardOf } from './protocol/shards.ts'
 import { COUNTS, isLazy, OPERATIONS, type Operation, plain, readTtl } from './wire.ts'
 
-/** How often a process reports the requests that it has counted locally to their owners, in milliseconds. */
+/** How often a process sends the requests that it has counted locally to the owners of their keys, in milliseconds. */
 const SYNC_MS = 250
 /** The options for reading a count from a backup while the owner is slow. Local counting continues from that value. */
 const ASK_BACKUP: CallOptions = { timeoutMs: 25, isUnordered: true }
@@ -23,14 +23,17 @@ export interface CountLimits {
 
 /** The requests of a key that this node has answered from its own table, and that the owner has not confirmed. */
 interface Difference {
-  /** `unsent` sums up the requests not yet sent to the owner. `since` is the ring's clock at the first of them. */
+  /**
+   * `unsent` is one operation that combines the requests not yet sent to the key's owner. `since` is the time of the
+   * first of those requests, on the clock that the members share.
+   */
   unsent: Operation | undefined
   since: number
   /** The number of operations that must end before `unsent` is sent. */
   awaited: number
   /**
-   * Set while the owner is slow. Resolves when the backup has been asked, with whether this node's count is then
-   * current.
+   * Set while the key's owner is slow, and this node therefore reads the count from a backup. Resolves after that read,
+   * with whether this node's count is up to date.
    */
   recovery: Promise<boolean> | undefined
   /** Whether the locally counted requests have triggered a penalty while this node's count was up to date. */
@@ -96,7 +99,9 @@ export class Counters {
     return this.#differences.size > 0
   }
 
-  /** Sends all differences that are not waiting for an earlier one. */
+  /**
+   * Sends the locally counted requests to their keys' owners. Skips the keys that still have an operation in progress.
+   */
   sync(): void {
     this.#isSyncDue = false
     for (const [key, difference] of this.#differences) if (difference.awaited === 0) this.#sendUnsent(key, difference)
@@ -196,7 +201,7 @@ export class Counters {
       .then(() => this.#release(key, difference))
   }
 
-  /** Stores the owner's total in the local table, plus the requests not yet sent to the owner. Returns the result. */
+  /** Adds the requests that have not been sent yet to the owner's total. Stores that count locally, and returns it. */
   #learn(key: string, sum: Sum | undefined): Sum | undefined {
     const { unsent, recovery } = this.#differences.get(key) ?? {}
     if (recovery !== undefined) return sum
@@ -248,7 +253,7 @@ export class Counters {
   }
 }
 
-/** Returns one operation that adds the amounts of two. */
+/** Combines two `count` operations into one, whose amount is the sum of their amounts. */
 function combine(earlier: Operation | undefined, later: Operation): Operation {
   if (earlier === undefined || earlier.condition === COUNTS.read) return later
   if (later.condition === COUNTS.read) return earlier

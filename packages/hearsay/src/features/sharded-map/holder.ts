@@ -17,28 +17,31 @@ import { type Dot, Entry } from './protocol/shard-copy.ts'
 const MAX_TOMBSTONES = 100_000
 /** A map may keep one tombstone for every this many bytes of `maxBytes`. Tombstones do not use up `maxBytes`. */
 const BYTES_PER_TOMBSTONE = 1024
-/** The most keys that a report lists for the copies that a leaving member could not hand over. */
+/** The most keys that a leaving member lists when it reports the keys that it could not hand over. */
 const MAX_REPORTED_KEYS = 10_000
-/** For how long a refused write or an evicted session remains a finding. */
+/** How long `findings()` keeps reporting a full map after a write was refused or a session was evicted. */
 const FULL_MS = 600_000
 /** What to do about a full map. */
 export const FULL_ADVICE = 'delete keys, shorten their TTLs, add members, or raise maxBytes'
-/** What to do about keys whose holders have all failed. */
+/** The advice for keys whose copies are all on failed members. */
 const AWAITED_ADVICE =
   'start them or repair the network, or give their keys up with node.remove(name, { prune: true }) or "hearsay remove --prune"'
 
 /** The settings and the services that a {@link Holder} needs from its plugin. */
 export interface HolderOptions {
   readonly layer: ReplicationLayer
-  /** Set with `requireQuorum`. */
+  /** Records the map's member list with a majority of the voters. Set only with `requireQuorum`. */
   readonly register: ViewRegister | undefined
   readonly backups: number
   readonly maxBytes: () => number
   /** The memory beyond which the process would not survive, in bytes. */
   readonly fatalBytes: () => number
-  /** Set if this node stores the map. It may be used once `admission` has resolved. */
+  /** Set if this node stores the map on disk. `directory` may be used only after `admission` has resolved. */
   readonly storage: { readonly directory: MapDirectory; readonly admission: Promise<void> } | undefined
-  /** Combines two values that were written on different sides of a partition. Without a result, the later one wins. */
+  /**
+   * Combines two values that were written on different sides of a partition. If it returns undefined, the later write
+   * wins.
+   */
   merge(ours: Uint8Array, theirs: Uint8Array): Uint8Array | undefined
   onStop(): void
 }
@@ -49,7 +52,10 @@ export interface HolderOptions {
 export class Holder extends BaseRing<ShardedMapEvents> {
   readonly shards: ReplicatedShards
   readonly options: HolderOptions
-  /** What the map is used for. A node without a store of its own learns this from the operations that it serves. */
+  /**
+   * What the map is used for. If this node has no session store or Keyv store on the map, it infers the purpose from
+   * the writes that other members send.
+   */
   purpose: 'sessions' | 'cache' | undefined
   /** Called before a map's only member gives up its keys. Returns a promise if pending work must finish first. */
   beforeHandOver: ((limits: WaitOptions) => Promise<void> | undefined) | undefined
@@ -68,7 +74,10 @@ export class Holder extends BaseRing<ShardedMapEvents> {
   #isOnProbation = true
   #isProgressDue = false
 
-  /** Call it within `run()`, so that the first events of the protocol find this holder. */
+  /**
+   * Construct the holder within `run()`, so that the replication protocol's first events are delivered only after the
+   * holder exists.
+   */
   constructor(plugin: Context, context: BaseContext, options: HolderOptions) {
     super(plugin, context)
     const { host, node, ownership, hasQuorum } = context
@@ -102,7 +111,10 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     return Math.min(MAX_TOMBSTONES, this.options.maxBytes() / BYTES_PER_TOMBSTONE)
   }
 
-  /** Returns the entry that marks a deletion. It is needed only if another member may be changing the key too. */
+  /**
+   * Returns the tombstone for a deletion, or undefined if the key can simply be removed. A tombstone is needed only if
+   * the other side of a partition may have the key too. There is also none once `maxTombstones` is reached.
+   */
   tombstone(dot: Dot): Entry | undefined {
     const replication = this.#replication
     const now = this.context.host.elapsed()
@@ -118,7 +130,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
   }
 
   /**
-   * Call it after deleting all keys.
+   * Checks that a deletion of all keys has reached every copy. Call it after that deletion.
    * @throws {HearsayError} `ERR_UNAVAILABLE` if a missing member may bring some back.
    */
   assertComplete(): void {
@@ -242,7 +254,10 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     return { ...check, catchUp: (signal) => Promise.all([this.#opening, check.catchUp(signal)]) }
   }
 
-  /** A map without owners has no backups, so its copies are never settled. */
+  /**
+   * Whether the latest change of the members has finished, so that every shard is on all of its new holders. If this
+   * node was the map's last owner, the value stays false, because no member has taken its copies.
+   */
   protected override get isHandedOver(): boolean {
     return this.#replication.isSettled
   }
@@ -263,16 +278,16 @@ export class Holder extends BaseRing<ShardedMapEvents> {
   }
 
   /**
-   * Returns whether this node must become a voter before it takes copies. When a holder crashes, the other members wait
-   * for its lease to expire, so a new member in a crash loop could stop all writes. A node need not wait if the map has
-   * no other owner.
+   * Returns whether this node must become a voter (a member that counts toward the quorum) before it takes copies of
+   * shards. The rule exists because a new member in a crash loop could otherwise stop all writes: after each crash, the
+   * other members would wait for its lease to expire. A node need not wait if the map has no other owner.
    */
   #mustWaitForVote(): boolean {
     const { isConfirmed, placement } = this.context.ownership
     return !this.context.hasVote() && (!isConfirmed || placement.candidates.length > 0)
   }
 
-  /** Calls {@link onProgress} once for many events. */
+  /** Schedules one call of {@link onProgress} for all events of the current event-loop callback. */
   #scheduleProgress(): void {
     if (this.#isProgressDue) return
     this.#isProgressDue = true
@@ -298,8 +313,8 @@ export class Holder extends BaseRing<ShardedMapEvents> {
   }
 
   /**
-   * Checks whether the awaited members are gone for good. A member without a disk is gone once its process has exited.
-   * A member with a disk is gone only once an operator has pruned it.
+   * Checks whether the missing members that have the only copies of some keys are gone for good. A member without a
+   * disk is gone once its process has exited. A member with a disk is gone only once an operator has pruned it.
    */
   #onAwaiting(): void {
     const { run, host } = this.context
@@ -324,7 +339,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
 
   #onLoss(members: readonly string[]): void {
     const { ownership, warn } = this.context
-    // When all members stop, no loss is reported here. Each member reports its own keys as it leaves.
+    // Report no loss if all members are stopping, because each member reports its own keys as it leaves.
     if (this.phase !== 'open' && ownership.placement.candidates.length === 0) return
     const cause = this.requiresQuorum ? 'are gone' : 'are gone or unreachable'
     this.#losses++
@@ -342,7 +357,8 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     const member = node.member(name)
     const peer = membership.peerOf(name)
     const isReplaced = member !== undefined && Number.parseInt(member.instance ?? '', 16) !== instance
-    // A different instance does not prove a restart. After a partition, the listed instance may be the older one.
+    // Another instance under the same name does not prove that the member has restarted. After a partition, the
+    // instance in the member list may be the older of the two.
     if (isReplaced && member.status !== 'alive' && !ownership.hasSeenGo(instance)) return
     if (isReplaced || membership.serf.layer.hasLeft(name)) host.defer(onExited)
     else if (peer !== undefined && membership.isSameHost(membership.self, peer))
@@ -388,7 +404,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     const later = ours.version - theirs.version || ours.writer - theirs.writer
     const winner = later > 0 ? ours : theirs
     if (ours.isFinal !== theirs.isFinal) return ours.isFinal ? ours : theirs
-    // Equal values come from a write that was retried after a crash.
+    // Equal values are not a conflict, because a write that was retried after a crash can be in both copies.
     if (later === 0 || String(ours.value) === String(theirs.value)) return winner
     counters.conflicts++
     const merged = ours.value && theirs.value && this.options.merge(ours.value, theirs.value)

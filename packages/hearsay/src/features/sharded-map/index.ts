@@ -28,13 +28,14 @@ export * from './stores.ts'
 export { CONDITIONS, GENERATION_MARK, MAX_TTL_MS, OPERATIONS, type Operation } from './wire.ts'
 
 /**
- * The maps without `maxBytes` divide this share of the heap. It leaves room for a failover, and for the application.
+ * The fraction of the heap that all maps without `maxBytes` share equally. The rest is left for the application, and
+ * for the keys that this node takes over when a member fails.
  */
 const HEAP_SHARE = 1 / 5
 const MAX_DEFAULT_BYTES = 512 * 1024 * 1024
 /**
- * A node rejects replicated entries above this multiple of `maxBytes`, or of the default if that is larger. A failover
- * can exceed `maxBytes`, but only a faulty member sends this much.
+ * A node rejects replicated entries once a map uses this multiple of `maxBytes` (or of the default `maxBytes`, if that
+ * is larger). Taking over a failed member's keys can exceed `maxBytes`, but only a faulty member sends this much.
  */
 const FATAL_MULTIPLE = 4
 const { weight, tags, requireQuorum, codec, signal } = RING_RULES
@@ -68,7 +69,10 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
       const replication = context.mount(REPLICATION_PROTOCOL, (env) => new ReplicationLayer(env))
       const data = context.use(dataDirectory)
       const monitor = context.use(diskMonitor())
-      /** The node closes only when the last writes are on the disk, even after the leave's timeout. */
+      /**
+       * Resolves when the closed maps have written their last changes to the disk. The node's `close()` waits for this,
+       * even if the graceful leave has timed out.
+       */
       let closing: Promise<unknown> | undefined
       const maps = new Map<string, OpenShardedMap<unknown>>()
       let mapsWithDefault = 0

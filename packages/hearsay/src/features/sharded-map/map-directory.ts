@@ -23,9 +23,14 @@ const PAGES_PER_TURN = 64
  * may be about to open it.
  */
 export class MapDirectory implements Directory {
-  /** A copy that a process outside the view had open at the last search. */
+  /**
+   * The path of a copy that was in use at the last search, by a process that is not among the map's current members.
+   */
   busy: string | undefined
-  /** Set once this process's copy has been removed, as by a deploy that cleans the application's folder. */
+  /**
+   * Set once this process's copy has been removed from the disk, for example by a deploy that cleans the application's
+   * folder.
+   */
   finding: Finding | undefined
   readonly #context: Context
   readonly #monitor: DiskMonitor
@@ -33,13 +38,14 @@ export class MapDirectory implements Directory {
   readonly #folders: readonly [parent: string, own: string]
   readonly #open = new Map<StoredCopy, { readonly path: string; readonly storage: ClosableStorage }>()
   #replication: Replication | undefined
-  /** The tasks run one after another. */
+  /** The end of the task queue. Tasks are chained to this promise, so that they run one after another. */
   #tasks: Promise<unknown> = Promise.resolve()
   #isClosed = false
 
   constructor(context: Context, monitor: DiskMonitor, dataDir: string, name: string, subject: string) {
     const parent = `${context.host.files.resolve(dataDir)}/maps`
-    // A map's name may not be valid for a folder, or may differ from another only in case.
+    // The folder's name includes a hash of the map's name. The name alone is not enough, because it may have characters
+    // that a folder cannot have, or differ from another map's name only in case.
     const hash = toHex(sha256(encodeUtf8(name)).subarray(0, 4))
     this.#context = context
     this.#monitor = monitor
@@ -47,7 +53,11 @@ export class MapDirectory implements Directory {
     this.#folders = [parent, `${parent}/${name.replace(/[^\w-]/g, '_').slice(0, 40)}-${hash}`]
   }
 
-  /** Gives the protocol an idle copy, or else a new one. Waits while the disk is full. @throws {HearsayError} */
+  /**
+   * Opens a stored copy that no process is using, or else creates one, and attaches it to `replication`. Waits while
+   * the disk is full.
+   * @throws {HearsayError}
+   */
   open(replication: Replication): Promise<void> {
     const { host } = this.#context
     const step = async (): Promise<void> => {
@@ -100,7 +110,10 @@ export class MapDirectory implements Directory {
     return this.#enqueue(() => Promise.allSettled([...this.#open.keys()].map((copy) => this.#close(copy))))
   }
 
-  /** Checks periodically that the copy's file still exists. Writes to a removed file succeed, so they do not tell. */
+  /**
+   * Checks periodically that the copy's file still exists. The check is needed because writes to a removed file still
+   * succeed.
+   */
   #watch(path: string, id = this.#context.host.files.statSync(path)?.id): void {
     const { host, warn } = this.#context
     const subject = this.#subject
@@ -124,7 +137,7 @@ export class MapDirectory implements Directory {
     return `${this.#folders[1]}/${id}`
   }
 
-  /** Opens a copy. A damaged one is set aside. */
+  /** Opens a stored copy. If the copy is damaged, renames its folder and returns undefined. */
   async #read(id: number): Promise<StoredCopy | 'busy' | undefined> {
     const { host } = this.#context
     const path = this.#pathOf(id)
@@ -156,7 +169,9 @@ export class MapDirectory implements Directory {
     await storage?.close?.()
   }
 
-  /** Returns a storage whose callbacks run as steps of the protocol. */
+  /**
+   * Wraps a storage, so that the callbacks of its writes run within the plugin's `run()`, and never after `close()`.
+   */
   #guarded(storage: ClosableStorage): StoredCopy['storage'] {
     return {
       get: (key) => storage.get(key),

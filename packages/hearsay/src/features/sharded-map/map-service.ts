@@ -54,7 +54,8 @@ export class MapService {
   readonly #valueName: string
   readonly #countEviction: CountEviction
   /**
-   * When counts were lately set or reset, on the ring's clock. Requests that were answered before then no longer count.
+   * The time at which each count was recently set or reset, on the clock that the members share. If a member reports
+   * requests that it counted locally before that time, they are ignored.
    */
   readonly #replacements: RecentCounts<Count & { readonly time: number }>
 
@@ -79,15 +80,15 @@ export class MapService {
     return this.#holder.context.host.elapsed()
   }
 
-  /** Returns the response to a read of the application, unless another member should be asked. */
+  /** Answers a read from this node's own copy. Returns undefined if the read must be sent as a request instead. */
   readAtOnce(key: string, operation: Operation): Uint8Array | undefined {
     const id = shardOf(key)
     return this.needsOwner(id, key, operation) ? undefined : this.#read(id, key, operation)
   }
 
   /**
-   * Returns whether a read should go to the owner instead of this backup. That holds for a session's first read.
-   * Otherwise the owner could evict the session as unused before it hears of the read.
+   * Returns whether a read should go to the key's owner instead of this backup. That is the case for a session's first
+   * read, because the owner could otherwise evict the session as unused before it hears of the read.
    */
   needsOwner(id: number, key: string, { type }: Operation): boolean {
     const { purpose, context } = this.#holder
@@ -95,7 +96,7 @@ export class MapService {
     return this.#shards.local.get(id)?.get(key)?.use === USES.unused && !context.ownership.isOwner(id)
   }
 
-  /** Returns the response to a read, if this node has it at once. */
+  /** Answers a read from this node's copy. Returns undefined if the copy cannot answer it at once. */
   #read(id: number, key: string, operation: Operation): Uint8Array | undefined {
     const { host, ownership, counters, run } = this.#holder.context
     const allowsPending = operation.type !== OPERATIONS.get
@@ -111,7 +112,10 @@ export class MapService {
     return response
   }
 
-  /** A count is stored as a number, unless it is blocked. @throws {HearsayError} */
+  /**
+   * Decodes a count, which is stored as a number, or as `{ blockedCount }` if the client is blocked.
+   * @throws {HearsayError}
+   */
   decodeCount(expiresAt: number, bytes: Uint8Array): Count {
     const stored = bytes.length > MAX_NUMBER_BYTES ? undefined : this.decode(bytes)
     const value: unknown = typeof stored === 'object' ? Reflect.get(stored ?? {}, 'blockedCount') : stored
@@ -171,7 +175,10 @@ export class MapService {
     return undefined
   }
 
-  /** Answers a `get`. An expired key is removed first, or a backup with a later deadline could revive it. */
+  /**
+   * Answers a `get` on the key's owner. If the key has expired, it is first removed from all copies. Otherwise a
+   * backup, on which the key expires slightly later, could bring it back.
+   */
   #removeExpired(key: string, shard: LocalShard): Uint8Array {
     const now = this.#now
     const entry = shard.get(key)
@@ -224,7 +231,8 @@ export class MapService {
       }
     }
     const response = writer.toBytes()
-    // A retry records its result even if it changes nothing. The first attempt may still arrive, and must not run.
+    // A request that changes nothing needs no write, unless it is a retry. A retry must record its result, because the
+    // first attempt may still arrive, and must then not run.
     if (entry === stored && last === undefined && !isRetry) return response
     const { view, writer: author, version } = last ?? first
     const entries = entry === stored ? [] : [[key, entry] as const]
@@ -234,7 +242,10 @@ export class MapService {
     return response
   }
 
-  /** Refuses a write that would only wait for a disk. @throws {HearsayError} `ERR_FILE` */
+  /**
+   * Refuses a write if the disk of this node or of a backup has failed, because the write could not commit.
+   * @throws {HearsayError} `ERR_FILE`
+   */
   #assertStorable({ backups }: LocalShard): void {
     const failed = this.#shards.hasDiskFailed ? this.#holder.context.node : backups.find((link) => link.hasDiskFailed)
     if (failed === undefined) return
@@ -242,7 +253,10 @@ export class MapService {
     throw new HearsayError('ERR_FILE', `${problem}: see that node's findings`)
   }
 
-  /** Makes room for the tombstones of some operations, and for their values in a crowded shard. */
+  /**
+   * Evicts before a request runs: old tombstones if the request destroys a session, and other entries if a new session
+   * or cached value would push the shard over its size limit.
+   */
   #evictFor(key: string, shard: LocalShard, operations: readonly Operation[]): void {
     let largest = -1
     for (const { type, argument } of operations) {
@@ -264,7 +278,8 @@ export class MapService {
     const { ownership, run } = this.#holder.context
     const shards = this.#shards
     const { restoredIn, lazy } = shards
-    // Wait for the pending lazy writes. Their callers already have a response, so the scan must include them.
+    // Wait for the pending lazy writes, which are answered before they commit. The scan must include them, because
+    // their callers already have a response.
     if (lazy.length > 0) await Promise.all(lazy.map((shard) => new Promise((resolve) => shard.afterPending(resolve))))
     if (restoredIn === undefined || shards.restoredIn !== restoredIn || !ownership.isReady || !ownership.isInTerm)
       return NOTHING
@@ -355,14 +370,14 @@ export class MapService {
       return { response: YES, entry: new Entry(dot, current.value, now + ttlMs, current.use, now) }
     }
     if (type === OPERATIONS.destroy || (type === OPERATIONS.revoke && this.#holder.purpose === 'sessions')) {
-      // A session that is absent here may exist on the other side of a partition. Its TTL is unknown, so the tombstone
-      // lasts for the TTL that the store has passed.
+      // A session that is absent here may exist on the other side of a partition, with an unknown TTL. The tombstone
+      // then lasts for `ttlMs`, which is the longest TTL that the session store has used.
       const isUnknown = current === undefined && type === OPERATIONS.destroy && this.#shards.mayBeSplit
       const expiresAt = Math.max(current?.expiresAt ?? 0, now + MIN_TOMBSTONE_MS, isUnknown ? now + ttlMs : 0)
       return stored?.isFinal === true ? { response: NO } : { response: existed, entry: new Entry(dot, null, expiresAt) }
     }
-    // A session store uses a conditional delete only for an expired session. That leaves no tombstone, because the
-    // other side of a partition may have renewed the session.
+    // A session store uses a conditional delete only to remove an expired session. Such a delete leaves no tombstone,
+    // because the other side of a partition may have renewed the session.
     if (this.#holder.purpose === 'sessions' && operation.condition === current?.version)
       return { response: YES, entry: undefined }
     const entry = stored?.isFinal === true ? undefined : this.#holder.tombstone(dot) // the other side may have the key
@@ -394,7 +409,8 @@ export class MapService {
       return { response: encodeTotal(false, time, before, now) }
     if (isReplacement)
       this.#replacements.set(key, { time, value: 0, isBlocked: false, expiresAt: now + RESULT_MS }, now)
-    // The sender may still remember the window from before a reset, but no window starts earlier than the reset.
+    // The sender may not know of a recent reset, and so report the end of the old window. Correct that, because the
+    // current window cannot have started before the reset.
     const minLeftMs = replacedAt > 0 ? operation.ttlMs - (time - replacedAt) / 1000 : 0
     const after = applyCount(before, operation, now, Math.max(leftMs, minLeftMs))
     const response = encodeTotal(true, time, operation.condition === COUNTS.reset ? before : after, now)
@@ -422,7 +438,8 @@ export class MapService {
 
 /**
  * Merges the two values of a session after a partition. If their generations differ, one side has regenerated the
- * session, and the result ends it. Otherwise returns undefined, so that the later write wins.
+ * session, and this function returns a value that marks the session as ended. Otherwise it returns undefined, so that
+ * the later write wins.
  */
 export function mergeSessions(codec: Codec<unknown>, ...values: Uint8Array[]): Uint8Array | undefined {
   try {
@@ -446,7 +463,10 @@ function isEvictable(type: number): boolean {
   return type === OPERATIONS.save || type === OPERATIONS.cache
 }
 
-/** Returns whether a write comes from a store, which reads with `peek`. */
+/**
+ * Returns whether a write comes from a session store or a cache. Those read with `peek`, so the backups need not hear
+ * at once that the write has committed.
+ */
 function isOfStore({ type }: Operation): boolean {
   return isEvictable(type) || type === OPERATIONS.renew
 }

@@ -3,11 +3,14 @@ import { FULL_ADVICE, type Holder } from './holder.ts'
 import type { LocalShard } from './protocol/replicated-shards.ts'
 import { type Entry, MAX_COPIED_BYTES, MAX_SHARD_BYTES, sizeOf, USES, withIndex } from './protocol/shard-copy.ts'
 
-/** The most that waits to be sent to one backup, in bytes. */
+/** Writes are refused while more than this many bytes wait for one backup's acknowledgment. */
 const MAX_BACKLOG = 512 * 1024 * 1024
 /** Pending writes of evictable entries are limited to `maxBytes`, or to this many bytes if that is more. */
 const MIN_PENDING_BYTES = 16 * 1024 * 1024
-/** Eviction shrinks a full shard to this fraction of its limit, so that not every write has to sort its entries. */
+/**
+ * When a shard is full, eviction shrinks it to this fraction of the size limit. Eviction has to sort all entries of the
+ * shard, so it frees room for many writes at once.
+ */
 const CROWDED_SHARE = 7 / 8
 
 /**

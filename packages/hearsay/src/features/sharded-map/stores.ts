@@ -28,7 +28,10 @@ const MAX_LENGTH = { prefix: 100, key: 230 } as const
 const MAX_CHILDREN = 64
 /** How many keys {@link forEachKey} works on at once. */
 const BATCH = 100
-/** Holds the kind of store that uses a map. The CommonJS and the ESM build share this symbol. */
+/**
+ * The property of a map that records which kind of store uses it. The symbol is registered globally, so that the
+ * CommonJS and the ESM build find the same property.
+ */
 const USED_BY = Symbol.for('hearsay:usedBy')
 
 /** The options of the stores for rate limiters. */
@@ -167,7 +170,7 @@ export class Limiter {
     this.#limits = { silenceMs: timeoutMs ?? SLOW_MS, writeMs: timeoutMs ? Math.max(timeoutMs, MOVING_MS) : undefined }
   }
 
-  /** Returns a limiter with the same options and counts of its own, such as that of one route. */
+  /** Returns a limiter that has the same options as this one, but separate counts, for example for one route. */
   child(name: string): Limiter {
     if (!this.#children.has(name)) this.#children.set(name, this.#create(name))
     return this.#children.get(name) as Limiter
@@ -186,7 +189,10 @@ export class Limiter {
     return this.#run(key, COUNTS.read)
   }
 
-  /** A count above `limit` is a ban, which no penalty replaces. */
+  /**
+   * Sets a key's count, and starts a new window. A value above `limit` bans the key for that window. A later penalty
+   * replaces the ban only if the penalty's `factor` is above 0.
+   */
   set(key: unknown, value: number, windowMs: number, limit: number): Promise<Sum> {
     return this.#run(key, COUNTS.set, value, windowMs, { limit, blockMs: windowMs, factor: 0 }) as Promise<Sum>
   }

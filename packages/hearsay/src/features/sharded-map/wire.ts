@@ -5,13 +5,16 @@ import { MAX_COPIED_BYTES } from './protocol/shard-copy.ts'
 
 /** The rpc method that asks an owner for one page of its shards. */
 export const SCAN_METHOD = 'hearsay.map.scan'
-/** The rpc method with which an operator reads or deletes a key, from a node that has no maps. */
+/** The rpc method with which an operator's node reads or deletes a key, without opening the map itself. */
 export const KEY_METHOD = 'hearsay.map.key'
 /** The longest TTL, which is over 300 years. */
 export const MAX_TTL_MS = 1e13
 /** The least time for which a destroyed session leaves a tombstone. */
 export const MIN_TOMBSTONE_MS = 3_600_000
-/** The prefix of a stored session that was regenerated under the same id. The generation and the JSON follow. */
+/**
+ * The prefix of a stored session that was regenerated under the same id. It is followed by the session's generation,
+ * and then by the session's JSON.
+ */
 export const GENERATION_MARK = 'hearsay:generation:'
 
 /** The operations on one key. Those that are not methods of a map are described in README.md. */
@@ -46,7 +49,10 @@ export const STATUSES = { served: 0, retry: 1, interrupted: 2, failed: 3, supers
 
 /** The most operations in one request. */
 export const MAX_BATCH = 1024
-/** The errors of single operations. An outcome starts with an index in this list plus 1, or with 0 for a response. */
+/**
+ * The error codes with which a single operation can fail. An encoded outcome starts with 0 for success, or else with
+ * the error's index in this list plus 1.
+ */
 const ERRORS: readonly HearsayErrorCode[] = [
   'ERR_BAD_OPTION',
   'ERR_TOO_LARGE',
@@ -76,27 +82,40 @@ export interface Operation {
   readonly type: number
   readonly condition: number
   readonly ttlMs: number
-  /** The value to write, the amount to add, or the TTL below which `renew` has an effect. */
+  /**
+   * For a write of a value, the encoded value. For `increment` and `count`, the amount. For `renew`, a threshold in
+   * milliseconds: the key is renewed only if its remaining TTL is lower.
+   */
   readonly argument?: Uint8Array | number | undefined
   /** For `save` and `destroy`: the text with which the current value must start. */
   readonly prefix?: string | undefined
-  /** For `save` and `renew`: whether the client is known to return its cookies. `renew` then records only that. */
+  /**
+   * For `save` and `renew`: whether the client has sent its session cookie back, so that a full map evicts the session
+   * last. With this flag, `renew` only marks the session as used, and leaves the TTL unchanged.
+   */
   readonly isUsed?: boolean | undefined
   /**
-   * For `save` with `notDestroyed`: the ring's clock when the session was created, if its client may have logged out
-   * since.
+   * For `save` with the condition `notDestroyed`: when the session was created, on the clock that the members share.
+   * The owner refuses the save if the key is missing and the owner has dropped the tombstone of a logout from that time
+   * or later, because that logout may have been this session's.
    */
   readonly createdAt?: number | undefined
   /** For `count`. */
   readonly penalty?: Penalty | undefined
-  /** For `count`: the times on the ring's clock after which it is late, and after which it has no effect. */
+  /**
+   * For `count`: two times on the clock that the members share. After `lateAt`, the sender may already have answered
+   * the request from its local count. After `deadline`, the owner ignores the operation.
+   */
   readonly lateAt?: number | undefined
   readonly deadline?: number | undefined
 }
 
 /** The operations of one request: a single read, or a list that starts with a write. */
 export interface Batch {
-  /** Identify a request that writes, so that a second attempt can be recognized. Both are 0 for a read. */
+  /**
+   * `slot` and `sequence` together identify a request that writes, so that the owner can recognize a retry. Both are 0
+   * for a read.
+   */
   readonly slot: number
   readonly sequence: number
   readonly operations: readonly Operation[]
@@ -233,8 +252,8 @@ export function writeTtl(into: ByteWriter, ttlMs: number): void {
 }
 
 /**
- * Rounds a TTL up to whole milliseconds. It ignores the floating-point error of `now + ttlMs - now`, which would
- * otherwise add a second to a `Retry-After` header.
+ * Rounds a TTL up to whole milliseconds, but ignores a tiny excess such as the floating-point error in
+ * `now + ttlMs - now`. Rounding that error up would add a whole second to a `Retry-After` header.
  */
 export function roundTtl(ttlMs: number): number {
   return Math.max(1, Math.ceil(ttlMs - 0.01))

@@ -9,14 +9,17 @@ import type { Shard, ShardTable } from './shard-table.ts'
 import { SHARD_COUNT } from './shards.ts'
 import { TUNING, until, type Work } from './work.ts'
 
-/** The key of the record with the ids and the history. It sorts after those of the shards. */
+/** The storage key of the record that has the member ids and the history of views. It sorts after the shards' keys. */
 const HEAD = 'head'
 const CHECKSUM_BYTES = 4
 /** How many bytes of records are read in one step. */
 const PAGE_BYTES = 64 * 1024
-/** The most steps that wait to be appended to a shard's log. With more, the shard is written as a whole. */
+/** The most changes that may wait to be appended to a shard's log. With more, a new snapshot is written instead. */
 const MAX_STEPS = 1024
-/** The most member ids that a stored copy keeps. Each start adds an id, and only a settled view clears old ids. */
+/**
+ * The most member ids that a stored copy keeps. The limit is needed because each start of a process adds an id, and old
+ * ids are cleared only when a view change finishes.
+ */
 const MAX_IDS = 256
 
 /** A write or a first read, which can be appended to a shard's log. */
@@ -24,19 +27,25 @@ type Step = Extract<LinkRecord, { readonly type: 'change' | 'used' }>
 
 /** The records that follow a shard's snapshot. */
 interface Log {
-  /** The view of the snapshot, if this process has written it. A log never outlasts its view. */
+  /**
+   * The view in which the snapshot was written, or undefined if an earlier process wrote it. The first change in a
+   * later view writes a new snapshot instead of extending the log.
+   */
   readonly view: Ballot | undefined
-  /** The memory of the shard's entries at the snapshot. If half of that is gone, a new snapshot frees the space. */
+  /**
+   * The memory that the shard's entries used at the snapshot. Once the shard has shrunk to half of that, a new snapshot
+   * is written to free disk space.
+   */
   readonly bytes: number
   length: number
-  /** The bytes that the log may still grow before it is larger than the snapshot. */
+  /** How many more bytes the log may grow before it is larger than the snapshot. */
   room: number
 }
 
 /** A map's data on a disk. The copy outlives its process, and a later process continues to use it. */
 export interface StoredCopy {
   readonly storage: RecordStorage
-  /** The id of the copy itself, and then those of the members that have written it. */
+  /** The id of the copy itself, followed by the ids of the members that have written to the copy. */
   readonly ids: readonly number[]
   readonly history: History
   /** How far the ring's clock was ahead of this host's wall clock, in microseconds. */
@@ -50,7 +59,7 @@ export interface Directory {
    * @param onDone - Is told whether a process outside the view has a copy open.
    */
   search(claimed: ReadonlySet<number>, onDone: (isBusy: boolean) => void): void
-  /** Empties an adopted copy, and leaves it to the next process. */
+  /** Empties and closes a copy that was taken over from an ended process, so that another process can reuse it. */
   release(copy: StoredCopy): void
 }
 
@@ -78,8 +87,8 @@ export class Disk {
   /** Whether the batch that is on its way has failed, and is being retried. */
   hasFailed = false
   /**
-   * The latest view that all of its members have recorded. Each snapshot names its view, so no shard is written until
-   * this is set.
+   * The latest view (numbered member list) that all of its members have recorded. No shard is written until this is
+   * set, because each snapshot names its view.
    */
   view: Ballot | undefined
   readonly #storage: RecordStorage
@@ -122,13 +131,19 @@ export class Disk {
     this.#unread.set(copy, '')
   }
 
-  /** Empties the adopted copies. Call it once all members have stored a settled view, which includes their content. */
+  /**
+   * Empties the copies that this member has taken over from ended processes. Call it only at the end of a view change,
+   * when the shards' holders have stored the content of those copies.
+   */
   release(history: History): void {
     this.#ids = this.#ids.filter((id, i) => i === 0 || history.has(id))
     for (const copy of this.#adopted.splice(0)) this.directory.release(copy)
   }
 
-  /** Passes the stored shards that are not obsolete to `restore`, which returns whether it has changed the table. */
+  /**
+   * Reads the stored shards, and passes each one that is not obsolete to `restore`. That callback returns whether it
+   * has changed the shard in memory.
+   */
   *load(history: History, restore: (id: number, copy: ShardCopy) => boolean): Work {
     for (const [stored, start] of this.#unread) {
       const isOwn = stored.storage === this.#storage
@@ -150,7 +165,8 @@ export class Disk {
   }
 
   /**
-   * Call it when a shard has changed, or has been dropped. A lazy change waits for the next batch or tick.
+   * Schedules a shard to be written. Call it when the shard has changed, or has been dropped. With `isLazy`, the change
+   * waits for the next batch or tick.
    * @param step - The change. Without it, the shard is written as a whole.
    */
   onChange(id: number, isLazy = false, step?: Step): void {
@@ -197,7 +213,7 @@ export class Disk {
     if (this.#isUrgent && this.#writing === undefined) this.#write(TUNING.diskBatchBytes)
   }
 
-  /** Writes the remaining changes, of which none has been acknowledged as stored. */
+  /** Writes the remaining changes to the disk. No member has been told yet that those changes are stored. */
   close(): void {
     this.#write(Number.POSITIVE_INFINITY)
   }
@@ -236,7 +252,9 @@ export class Disk {
     })
   }
 
-  /** Returns the next record of a shard's log, unless it is time for a new snapshot. */
+  /**
+   * Returns the write that appends `steps` to a shard's log, or undefined if the shard needs a new snapshot instead.
+   */
   #append(id: number, steps: readonly Step[]): StorageWrite[] | undefined {
     const log = this.#logs.get(id)
     if (log === undefined || log.view !== this.view || 2 * (this.#table.get(id)?.bytes ?? 0) < log.bytes)
@@ -261,8 +279,8 @@ export class Disk {
   }
 
   /**
-   * Encodes a shard's snapshot. It includes the pending writes, so that the owner and the backups store them in
-   * parallel.
+   * Encodes a shard's snapshot. The snapshot includes the writes that have not committed yet, so that the owner can
+   * store them while the backups do.
    */
   #writeShard(into: ByteWriter, { copy, pending }: Shard, { number, digest }: Ballot): void {
     const latest = pending ? copy.with(pending.map(({ change }) => change)) : copy

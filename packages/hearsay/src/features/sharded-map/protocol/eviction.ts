@@ -5,15 +5,21 @@ import { type Entry, sizeOf, USES, withIndex } from './shard-copy.ts'
 import type { Shard, ShardTable } from './shard-table.ts'
 import { SHARD_COUNT } from './shards.ts'
 
-/** The `unused` entries always get this share of `maxBytes`, so that a new one lasts until its first read. */
+/**
+ * Entries that no client has read yet may always use this share of `maxBytes`, so that a new entry is not evicted
+ * before its first read.
+ */
 const UNUSED_SHARE = 1 / 5
-/** Above this share of `maxBytes`, the other holders hear of a read at the next tick. */
+/**
+ * Once the map uses more than this share of `maxBytes`, reads are reported to the other holders at the next tick, so
+ * that those holders do not evict keys that are in use.
+ */
 const NEARLY_FULL = 3 / 4
 /** A search looks at this many entries, and takes the oldest sixteenth of them. */
 const SAMPLE = { size: 1024, share: 1 / 16 } as const
 /** How long an owner has to evict an entry, before it can be chosen again. */
 const REQUEST_MS = 10_000
-/** Once this many keys have unreported reads, the reads are reported to the other holders at the next tick. */
+/** After this node has asked an entry's owner to evict the entry, it does not choose that entry again for this long. */
 const MAX_READS = 4096
 
 /** What can be evicted. Tombstones have a limit of their own. */
@@ -22,7 +28,10 @@ type Kind = 'unused' | 'used' | 'tombstone'
 /** The services that {@link Eviction} needs from the replication protocol. */
 export interface EvictionOwner {
   maxBytes(): number
-  /** Whether `used` entries may fill all of `maxBytes`. The `unused` entries then come on top of that limit. */
+  /**
+   * Whether the entries that have been read may fill all of `maxBytes`. Unread entries then get extra room above that
+   * limit.
+   */
   favorsUsed(): boolean
   elapsed(): number
   /** Returns a shard if this node serves it. */
@@ -49,9 +58,9 @@ export class Eviction {
   readonly counts: { unused: number; used: number } = { unused: 0, used: 0 }
   readonly #table: ShardTable
   readonly #owner: EvictionOwner
-  /** The keys whose reads the other holders have not heard of, with their shards. */
+  /** The keys whose reads have not been reported to the other holders yet, each with its shard. */
   readonly #reads = new Map<string, number>()
-  /** The next victims, the oldest last. */
+  /** The entries to evict next, sorted so that the least recently used one is last. */
   readonly #candidates: Record<Kind, (Victim & { readonly usedAt: number })[]> = { unused: [], used: [], tombstone: [] }
   readonly #requestedAt = new WeakMap<Entry, number>()
   #hasFirstRead = false
@@ -62,7 +71,10 @@ export class Eviction {
     this.#owner = owner
   }
 
-  /** Whether the other holders need the reads soon, because they might otherwise evict those keys. */
+  /**
+   * Whether the recent reads must be reported soon, because the other holders might otherwise evict the keys that were
+   * read.
+   */
   get isUrgent(): boolean {
     const isNearlyFull = this.#table.bytes > NEARLY_FULL * this.#owner.maxBytes()
     return this.#hasFirstRead || this.#reads.size >= MAX_READS || (this.#reads.size > 0 && isNearlyFull)
@@ -144,7 +156,8 @@ export class Eviction {
   }
 
   /**
-   * Samples the next shards. A shard's number says nothing about the age of its keys, so the sample is a random one.
+   * Finds the next entries to evict, in a sample that starts at the shard where the last search stopped. The sample is
+   * as good as a random one, because a shard's number says nothing about the age of its keys.
    */
   #search(kind: Kind): void {
     const found: (Victim & { readonly usedAt: number })[] = []

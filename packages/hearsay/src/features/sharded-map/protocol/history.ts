@@ -5,12 +5,15 @@ import { SHARD_COUNT } from './shards.ts'
 import { View, type ViewMember } from './view.ts'
 import type { Work } from './work.ts'
 
-/** The most members that the views of a history have together. */
+/** The limit on the members of a decoded history, summed over all of its views. */
 const MAX_MEMBERS = 16_384
-/** How many collected views a history remembers. All views before those count as collected. */
+/**
+ * How many collected views a history remembers. A view is collected once its writes have reached the holders of a later
+ * view. Views that are older than the remembered ones count as collected.
+ */
 const MAX_COLLECTED = 1024
 
-/** A member's copy of the shard `id`, and the number of the view in which it has got it. */
+/** A member's copy of the shard `id`. `receivedIn` is the number of the view in which the member received the copy. */
 interface LocalCopy {
   readonly id: number
   readonly copy: Stamp
@@ -20,11 +23,11 @@ interface LocalCopy {
 /** A view in which an owner may have written. */
 interface PastView {
   readonly view: View
-  /** The ids of this view's members whose copies have not been collected by a later settled view. */
+  /** The ids of this view's members whose copies may have writes that the holders of a later view have not received. */
   readonly uncollected: ReadonlySet<number>
 }
 
-/** A past view of which so many members are missing that a shard may have no holder left. */
+/** A past view from which so many members are missing that some shard may have lost all of its copies. */
 interface Outage {
   readonly view: View
   readonly missing: ReadonlySet<number>
@@ -33,18 +36,24 @@ interface Outage {
 }
 
 /**
- * The views whose holders may have writes that a new owner needs. These are the last settled view, all later views, and
- * any earlier view whose holders are still awaited. Every acknowledged write is on all holders of its shard in one of
- * these views. Ceph calls them the past intervals.
+ * The views (numbered member lists) whose members may have writes that a shard's new owner needs. Ceph calls them the
+ * past intervals. Every acknowledged write is on all holders of its shard in one of these views.
+ *
+ * A view is settled once its holders have the newest copies of their shards. The writes of earlier views are then
+ * called collected. The history has the last settled view, all later views, and any earlier view whose missing holders
+ * may still return with writes.
  */
 export class History {
   /** The ids of the members that are known not to return. */
   readonly exited: Set<number> = new Set()
   #settled = 0
   #views: PastView[] = []
-  /** The views with disks whose writes a later settled view has collected: the highest number for each digest. */
+  /**
+   * The past views whose writes have reached the holders of a later view. Maps the digest of a member list to the
+   * highest such view number. Only views in which some member has a disk are tracked.
+   */
   readonly #collected = new Map<number, number>()
-  /** The highest number of a collected view that has been forgotten. */
+  /** The highest view number that has been dropped from `#collected` to keep that map within its limit. */
   #forgotten = 0
 
   /** The cost of checking one shard against all views, in the units of `TUNING.stepCost`. */
@@ -52,7 +61,7 @@ export class History {
     return this.#views.reduce((sum, { view }) => sum + view.members.length, 1)
   }
 
-  /** The highest number of a view. */
+  /** The highest view number in this history. */
   get latest(): number {
     return this.#views.reduce((highest, { view }) => Math.max(highest, view.number), this.#settled)
   }
@@ -72,8 +81,8 @@ export class History {
   }
 
   /**
-   * Returns whether a later settled view has collected the given view's writes, except those on members that are still
-   * awaited. This is tracked only for views with disks.
+   * Returns whether the given view's writes have reached the holders of a later view, apart from the writes on missing
+   * members that may still return. This is tracked only for views in which some member has a disk.
    */
   hasCollected({ number, digest }: Ballot): boolean {
     return number <= (this.#collected.get(digest) ?? this.#forgotten)
@@ -101,7 +110,10 @@ export class History {
     for (const id of other.exited) this.exited.add(id)
   }
 
-  /** Records that all holders in `view` have the newest copies that its members had. */
+  /**
+   * Marks `view` as settled: its holders now have the newest copies that any of its members had. Forgets the earlier
+   * views, except those in `awaited`, whose missing members may still return with writes.
+   */
   settle(view: View, awaited: readonly Outage[]): void {
     const kept = awaited.map((outage) => ({ view: outage.view, uncollected: outage.missing }))
     const earlier = this.#views.filter((past) => past.view.hasDisks && past.view.number < view.number)
@@ -129,8 +141,8 @@ export class History {
   }
 
   /**
-   * Returns whether some member of `current` has been running since the last settled view. If none has, the cluster has
-   * restarted, and a missing disk may know a later view.
+   * Returns whether some member of `current` has been running since the last completed view change. If no member has,
+   * the whole cluster has restarted, and the disk of a missing member may have a later view.
    */
   isUnbrokenIn(current: View): boolean {
     const isLast = (view: View): boolean => view.number <= this.#settled && !this.hasCollected(view)
@@ -144,10 +156,12 @@ export class History {
   }
 
   /**
-   * Returns a function that tests whether a stored shard is obsolete. `ids` are the members that have written the disk.
+   * Returns a function that tests whether a shard on a disk is obsolete. `ids` are the members that have written to
+   * that disk.
    *
-   * A shard is obsolete once the view in which it was stored has been collected. There are two exceptions: the disk
-   * still belongs to a holder in a settled view, or the shard is waiting for this disk.
+   * A stored shard is obsolete once the writes of the view in which it was stored have reached the holders of a later
+   * view. There are two exceptions: the disk belongs to a holder in the last settled view, or the shard's only copies
+   * were on missing members, and this disk is one of theirs.
    */
   obsoleteIn(ids: readonly number[]): (shard: number, storedIn: Ballot) => boolean {
     const wanting = this.#views.filter(
@@ -160,7 +174,10 @@ export class History {
       !wanting.some(({ view, uncollected }) => !this.hasCollected(view) || view.isOnlyOn(shard, uncollected))
   }
 
-  /** Returns whether the ring has settled without a member's copy, and does not wait for it. */
+  /**
+   * Returns whether a member's copy of a shard is no longer needed. That is the case if a later view change has
+   * finished without the member, and the shard is not waiting for that member to return.
+   */
   hasReplaced({ id, receivedIn }: LocalCopy, member: number): boolean {
     const isWanted = ({ view, uncollected }: PastView): boolean =>
       uncollected.has(member) &&
@@ -212,7 +229,9 @@ export class History {
     }
   }
 
-  /** Adds unsettled views. If several have the same members, only the latest is kept. */
+  /**
+   * Adds the views that are later than the last settled view. Of views with the same members, only the latest is kept.
+   */
   #insert(views: readonly PastView[]): void {
     const later = new Map<number, PastView>()
     for (const past of [...this.#views, ...views])
@@ -246,8 +265,9 @@ export class Outages {
   }
 
   /**
-   * Returns whether a member's copy may lack writes whose holders are all lost. A member that had its copy during a
-   * view has received all writes of that view.
+   * Returns whether a member's copy may lack the writes of a past view in which the shard's holders are all gone for
+   * good. The copy cannot lack them if the member was in that view and already had the copy, because it then received
+   * every write.
    */
   isOutdated({ id, copy, receivedIn }: LocalCopy, member: number): boolean {
     const hasWrites = (view: View): boolean =>
@@ -255,7 +275,7 @@ export class Outages {
     return this.#outages.some(({ view, lost }) => !hasWrites(view) && view.isOnlyOn(id, lost))
   }
 
-  /** Returns the members with which the last copies of some shard were lost. */
+  /** Returns the members that are gone for good, and that had the last copies of some shard. */
   *findLost(): Work<ViewMember[]> {
     const members: ViewMember[] = []
     for (const { view, lost } of this.#outages)
@@ -264,7 +284,9 @@ export class Outages {
     return members
   }
 
-  /** Returns the outages that keep some shard waiting. */
+  /**
+   * Returns the outages in which all holders of some shard are missing, and at least one of those holders may return.
+   */
   *findAwaited(): Work<Outage[]> {
     const found: Outage[] = []
     for (const outage of this.#outages)
@@ -274,7 +296,7 @@ export class Outages {
   }
 }
 
-/** Returns the holders that may still return. */
+/** Returns the missing holders of an outage that may still return. */
 export function awaitedIn({ view, missing, lost }: Outage): ViewMember[] {
   return view.placement.candidates.filter(({ id }) => missing.has(id) && !lost.has(id))
 }

@@ -17,9 +17,13 @@ export interface Participant extends Proposal {
 }
 
 /**
- * - `normal`: the backups get the write at once, and later hear that it has committed, which they need to serve reads.
- * - `quiet`: they hear that only with the next write, because the readers do not wait for it.
- * - `lazy`: the write has been answered already, and is also sent only at the next tick.
+ * How a write is sent to the backups.
+ *
+ * - `normal`: the backups get the write at once. They are later told that it has committed, because they need to know
+ *   that to serve `get`.
+ * - `quiet`: the backups get the write at once, but hear of the commit only with the next message. This is for keys
+ *   that are read with `peek`, which does not wait for commits.
+ * - `lazy`: the client gets its response before the commit, and the write is sent to the backups at the next tick.
  */
 export type WriteMode = 'normal' | 'quiet' | 'lazy'
 
@@ -37,11 +41,12 @@ export interface LinkOwner {
   /** Asks for a call of {@link Link.flush}. */
   wake(): void
   /**
-   * Asks for a call of {@link Link.onTick}. Returns false if nothing may wait for that, because the view is changing.
+   * Asks for a call of {@link Link.onTick}. Returns false during a view change, when messages must be sent at once
+   * instead of at the next tick.
    */
   wakeLater(): boolean
   send(to: PeerId, header: BatchHeader, records: Uint8Array): void
-  /** Returns whether a backup need no longer hide a write from its readers. */
+  /** Returns whether a write has ended, so that the backups can be told to stop holding back reads because of it. */
   isFinal(write: SentWrite): boolean
 }
 
@@ -58,24 +63,30 @@ interface Batch {
  * An ordered stream of records in each direction between two members. It survives the loss of a connection by resending
  * unacknowledged batches (go-back-N).
  *
- * Each end of a link has an id. A member that declares the other failed takes a higher id, and so rejects the messages
- * that were sent to its old id.
+ * Each end of a link has an id. When a member declares the other member failed, it gives its own end a higher id. It
+ * then rejects the messages that were sent to its old id.
  */
 export class Link {
   readonly peer: PeerId
   readonly name: string
   readonly instance: number
   readonly id: number
-  /** The shards that the member has asked for, and not got yet. */
+  /** The shards whose copies the other member has asked for, and that this node has not sent yet. */
   readonly wanted: Set<number> = new Set()
   /** The id of the other end, or 0 until it has sent one. */
   remoteId = 0
   participant: Participant | undefined
-  /** The sequence numbers of the last batch that was begun, acknowledged by the member, and received from it. */
+  /**
+   * Three batch numbers: `sequence` is the last batch that this node has started, `acknowledged` the last that the
+   * other member has acknowledged, and `received` the last that this node has received.
+   */
   sequence = 0
   acknowledged = 0
   received = 0
-  /** The member's writes in the batches up to this one are on all of their holders. */
+  /**
+   * The number of a batch from the other member. The writes in all batches up to that number are on all of their
+   * holders.
+   */
   committed = 0
   /** The size of the unacknowledged records, in bytes. */
   backlog = 0
@@ -87,9 +98,12 @@ export class Link {
   #unacknowledged: Batch[] = []
   /** The number and the size of the unacknowledged batches that have been sent. */
   #sent = { batches: 0, bytes: 0 }
-  /** The batch that still takes records. */
+  /** The batch to which new records are added. It has not been sent yet. */
   #open: Batch | undefined
-  /** The batches whose writes the member has not stored yet, and the batches whose writes have not committed yet. */
+  /**
+   * `#unstored` has the batches whose writes the other member has not stored yet. `#uncommitted` has the batches whose
+   * writes have not committed yet.
+   */
   readonly #unstored = new Fifo<Pick<Batch, 'sequence' | 'writes'>>()
   readonly #uncommitted = new Fifo<Pick<Batch, 'sequence' | 'writes'>>()
   /** The last of the member's batches whose writes this node has stored. */
@@ -149,12 +163,15 @@ export class Link {
     this.#owner.wake()
   }
 
-  /** Returns whether a message has the next batch. */
+  /** Returns whether a message carries the batch that this node expects next. */
   isNext({ to, sequence, kind }: BatchHeader): boolean {
     return to === this.id && (kind === BATCH_KINDS.plain || kind === BATCH_KINDS.lazy) && sequence === this.received + 1
   }
 
-  /** Handles a message, apart from its records. Once the next batch has been handled, call {@link acknowledge}. */
+  /**
+   * Handles the header of a message. If the message carries the next batch, the caller must then handle its records,
+   * and call {@link acknowledge}.
+   */
   onHeader(header: BatchHeader): void {
     const { to, kind, sequence } = header
     if (to !== this.id) return this.notify()
@@ -188,7 +205,10 @@ export class Link {
     else this.notify()
   }
 
-  /** Returns for how many ticks the member has acknowledged nothing. */
+  /**
+   * Schedules what was waiting for a tick, and probes a stalled link. Returns for how many ticks the other member has
+   * owed an acknowledgment without sending any.
+   */
   onTick(): number {
     const lazyBytes = this.#open?.isLazy === true ? this.#open.records.length : 0
     if (this.#advanceFinal() || this.#isAckOwed || lazyBytes > 0) this.notify()
@@ -232,8 +252,8 @@ export class Link {
   }
 
   /**
-   * Advances past the batches whose writes are final. Returns whether the backup must be told, so that it can serve
-   * reads of those writes.
+   * Advances `#finalUpTo` past the batches whose writes have all committed or been aborted. Returns whether the backup
+   * must be told now, so that it can serve reads of those writes.
    */
   #advanceFinal(): boolean {
     let isNews = false

@@ -31,7 +31,10 @@ export type Availability = 'foreign' | 'collected' | 'fetching' | 'unavailable' 
 /** The services that a {@link Primary} needs from its ring. */
 export interface PrimaryOwner {
   readonly name: string
-  /** Whether a shard has one history, as with `requireQuorum`. Otherwise copies that have diverged are merged. */
+  /**
+   * True with `requireQuorum`, where the copies of a shard cannot diverge, and the newest copy wins. Otherwise copies
+   * can diverge during a partition, and are merged.
+   */
   readonly isExclusive: boolean
   random(): number
   /** Returns the ring's clock, in microseconds. */
@@ -47,11 +50,17 @@ interface Takeover {
   readonly view: View
   readonly participants: readonly Participant[]
   readonly outages: Outages
-  /** The placements since the takeover. This node keeps serving the shards that it owns in all of them. */
+  /**
+   * Each assignment of shards to owners since the takeover. This node keeps serving a shard only if it is the owner in
+   * all of these assignments.
+   */
   readonly tenure: Placement[]
   /** The shards that are being fetched, or whose holders have not all confirmed the takeover. */
   readonly restoring: Set<Shard>
-  /** The bytes of the copies being fetched. They are limited, because a fetch for a request queues behind them. */
+  /**
+   * The total size of the copies that are being fetched. It is limited, because a fetch that a client's request needs
+   * has to queue behind those copies.
+   */
   fetchingBytes: number
 }
 
@@ -69,8 +78,8 @@ export class Primary {
   readonly #owner: PrimaryOwner
   #takeover: Takeover | undefined
   /**
-   * The view in which this node last resigned. Shards prepared in that view or earlier may have had another owner
-   * since.
+   * The number of the view in which {@link resign} was last called. A shard that this node prepared in that view or
+   * earlier may have had another owner since then.
    */
   #resignedIn = 0
 
@@ -111,7 +120,10 @@ export class Primary {
     for (const shard of this.busy) this.demote(shard)
   }
 
-  /** Gives a shard up. Its pending writes may still take effect, through a backup that has them. */
+  /**
+   * Stops acting as a shard's owner, and aborts the shard's pending writes. Those writes may still take effect, because
+   * a backup may already have them.
+   */
   demote(shard: Shard): void {
     this.#abortWrites(shard, shard.pending?.some(({ mode }) => mode === 'lazy') === true) // those have been acknowledged
     shard.enter('backup')
@@ -160,7 +172,10 @@ export class Primary {
     else onStored()
   }
 
-  /** Takes a collected shard over, or brings its backups in line with the view. */
+  /**
+   * Prepares a shard for serving in the current view, once all members have described their copies. If this node was
+   * already serving the newest copy, it only updates the shard's backups. Otherwise it first fetches any newer copies.
+   */
   prepare(id: number): void {
     if (this.availabilityOf(id) !== 'collected') return
     const takeover = this.#takeover as Takeover
@@ -206,7 +221,7 @@ export class Primary {
     return shard.copy.merged(theirs, dot, (...entries) => this.#owner.resolve(dot, ...entries))
   }
 
-  /** Prepares all shards that no request has asked for yet. */
+  /** Calls {@link prepare} for every shard that a client's request has not already caused to be prepared. */
   *restoreAll(cost: number): Work {
     const takeover = this.#takeover as Takeover
     const { participants, restoring } = takeover
@@ -225,7 +240,7 @@ export class Primary {
     for (const { offers } of participants) offers.clear()
   }
 
-  /** Tells the members that are not holders in the view to drop their copies. */
+  /** Tells each member that has a copy of one of this node's shards, but is no longer its backup, to drop that copy. */
   *dropSpareCopies(): Work {
     const { view, participants } = this.#takeover as Takeover
     for (const shard of this.#table) {
@@ -275,9 +290,9 @@ export class Primary {
   }
 
   /**
-   * Sends a shard to the holders, and to all other members with a copy. An empty change then marks those copies with
-   * the view, as a new leader's first entry does in Raft, so that no unfinished write of an earlier owner can replace
-   * them.
+   * Sends a shard's copy to the backups that lack it, including former holders that still have an old copy. Then writes
+   * an empty change, which marks all copies with the current view number, like a new leader's first entry in Raft. The
+   * mark keeps an unfinished write of an earlier owner from replacing those copies.
    * @param equal - The members that already have this node's copy and pending writes.
    */
   #restore(shard: Shard, { view, participants, restoring }: Takeover, equal: readonly Link[]): void {
@@ -299,7 +314,10 @@ export class Primary {
     this.#mark(shard, onCommit)
   }
 
-  /** Writes an empty change. It commits the earlier writes, whichever members those were sent to. */
+  /**
+   * Writes an empty change to the shard's current backups. When it commits, the earlier pending writes commit too, even
+   * if they were sent to other members.
+   */
   #mark(shard: Shard, onCommit?: OnCommit): void {
     const view = shard.state === 'serving' ? shard.preparedIn : shard.copy.view
     const { writer, version } = shard.latest

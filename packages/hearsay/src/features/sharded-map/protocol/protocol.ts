@@ -4,14 +4,14 @@ import type { Protocol } from '../../../core/protocol.ts'
 /** The tags of the replication messages. */
 export const REPLICATION_TAGS = { batch: 0 } as const
 /**
- * A `probe` asks for an answer. The answer is `resend` if batches before the probe are missing. No response waits for
- * the acknowledgment of a `lazy` batch.
+ * The kinds of message on a link. A `probe` asks the receiver for a reply. That reply is a `resend` if the receiver has
+ * missed earlier batches. A `lazy` batch may be acknowledged late, because its writes have already been answered.
  */
 export const BATCH_KINDS = { plain: 0, probe: 1, resend: 2, lazy: 3 } as const
 
 /** The position of a batch on its link. */
 export interface BatchHeader {
-  /** The ids of the link's ends. `to` is 0 until the sender knows it. */
+  /** The ids of the sender's and the receiver's end of the link. `to` is 0 until the sender has learned that id. */
   readonly from: number
   readonly to: number
   /** One of {@link BATCH_KINDS}. */
@@ -22,7 +22,9 @@ export interface BatchHeader {
   readonly received: number
   /** The last batch whose writes the sender has stored. If the sender has a disk, those writes survive a crash. */
   readonly stored: number
-  /** The sender's writes in the batches up to this one are on all of their holders. */
+  /**
+   * The number of one of the sender's batches. The writes in all batches up to that number are on all of their holders.
+   */
   readonly committed: number
 }
 
@@ -56,7 +58,7 @@ type ReplicationChange =
    * - `evicted`: this node has evicted an entry that a client had read.
    */
   | { readonly type: 'send-due' | 'progress' | 'awaiting' | 'rejected' | 'evicted' }
-  /** A member that has copies is gone without leaving. */
+  /** A member that has copies of shards has failed, instead of leaving gracefully. */
   | { readonly type: 'failed'; readonly name: string; readonly instance: number }
   /** Some keys were only on these members, which are gone. */
   | { readonly type: 'loss'; readonly members: readonly string[] }

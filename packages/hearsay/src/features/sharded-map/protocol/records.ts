@@ -26,7 +26,7 @@ export const PHASES = ['proposing', 'reading', 'collecting', 'restoring', 'settl
 /** One of {@link PHASES}. */
 export type Phase = (typeof PHASES)[number]
 
-/** The view that a member wants to change to, and what it knows of the earlier ones. */
+/** The view (numbered member list) that a member wants to change to, and the member's history of earlier views. */
 export interface Proposal extends Ballot {
   readonly replica: Replica
   readonly history: History
@@ -39,7 +39,10 @@ export interface Offer extends Stamp {
   readonly bytes: number
 }
 
-/** An entry that a member has chosen for eviction, with the version and the use that its copy has. */
+/**
+ * An entry that a member has chosen for eviction. `version` and `use` come from that member's copy, so that the owner
+ * can tell whether the member has missed a write or a read.
+ */
 export interface Victim {
   readonly shard: number
   readonly key: string
@@ -52,7 +55,7 @@ export type LinkRecord =
   | ({ readonly type: 'proposal' } & Proposal)
   /** The sender has done its part of a phase. */
   | { readonly type: 'done'; readonly phase: Phase }
-  /** The sender has a copy of the receiver's shard. */
+  /** The sender has a copy of a shard that the receiver owns. */
   | { readonly type: 'offer'; readonly shard: number; readonly offer: Offer }
   | ({ readonly type: 'slot' } & SlotState)
   /** `fetch` asks for the receiver's copy. `drop` says that the receiver's copy is no longer needed. */
@@ -104,7 +107,10 @@ export function writeRecord(into: ByteWriter, record: LinkRecord, now: number): 
   else if ('copy' in record) record.copy.write(into, now)
 }
 
-/** Reads a whole batch, so that a malformed one changes nothing. @throws {DecodeError} */
+/**
+ * Decodes all records of a batch before any is applied, so that a malformed batch changes nothing.
+ * @throws {DecodeError}
+ */
 export function readRecords(bytes: Uint8Array, clock: Clock): LinkRecord[] {
   const from = new ByteReader(bytes)
   const records: LinkRecord[] = []

@@ -18,7 +18,7 @@ export interface LocalShard extends Pick<Shard, 'id' | 'bytes' | 'get' | 'keys' 
  * call them within the plugin's `run()`.
  */
 export interface ReplicatedShards {
-  /** The copies on this node, of which it is the owner or a backup. */
+  /** The copies of shards that this node has, as their owner or as a backup. */
   readonly local: Iterable<LocalShard, undefined> &
     Readonly<Pick<ShardTable, 'bytes' | 'keys' | 'tombstones' | 'forgottenUntil' | 'resultOf'>> & {
       get(id: number): LocalShard | undefined
@@ -29,7 +29,10 @@ export interface ReplicatedShards {
   readonly lazy: readonly LocalShard[]
   /** The view under which this node writes. */
   readonly view: View | undefined
-  /** The current view change, once this node has taken over all of its shards that have a reachable copy. */
+  /**
+   * The number and digest of the current view change. Undefined until this node has taken over each of its shards that
+   * has a reachable copy.
+   */
   readonly restoredIn: Ballot | undefined
   /** The missing members that have the only copies of some keys. With `requireQuorum`, those keys are unavailable. */
   readonly awaited: readonly ViewMember[]
@@ -50,7 +53,10 @@ export interface ReplicatedShards {
   onRead(id: number, key: string): void
   /** Advances the ring's clock to that of another member. */
   adoptTime(time: number): void
-  /** Returns a shard to which this node may write. It takes the shard over first, if that is still to be done. */
+  /**
+   * Returns a shard for writing, or undefined if this node cannot serve it as its owner now. If this node has just
+   * become the owner, the call starts the shard's takeover.
+   */
   open(id: number): LocalShard | undefined
   /** Returns the stamp for the next change of an open shard. */
   nextStamp(shard: LocalShard): Stamp

@@ -22,14 +22,17 @@ import { type OnCommit, type Shard, ShardTable } from './shard-table.ts'
 import { type Replica, View, type ViewMember } from './view.ts'
 import { advance, TUNING, until, type Work } from './work.ts'
 
-/** How long a tombstone is kept, and for how long after a failure deletions leave one. */
+/** How long a tombstone is kept. It is also how long deletions keep leaving tombstones after a member has failed. */
 export const TOMBSTONE_MS = 3_600_000
 const TIMERS = { tick: 0, step: 1, sweep: 2, reads: 3 } as const
 const MINUTE_MS = 60_000
-/** A lazy write is sent within this time, so that a backup has it within 100 ms. */
+/**
+ * The interval between ticks. Writes that are answered before they are replicated are sent at the next tick, so a
+ * backup has them within 100 ms.
+ */
 const TICK_MS = 80
 const SWEEP_MS = 1000
-/** While a map has room, the other holders hear of a read within this time. */
+/** While a map is not nearly full, a read is reported to the key's other holders within this time. */
 const READS_MS = 5000
 /** The approximate memory of a tombstone, in bytes. */
 const TOMBSTONE_BYTES = 256
@@ -66,10 +69,13 @@ export class ViewChange implements Ballot {
   readonly digest: number
   phase: Phase = 'proposing'
   participants: readonly Participant[] = []
-  /** The ids of the members, of the stored copies that they have open, and of the members that have written those. */
+  /**
+   * The ids that count as present: those of the members, of the stored copies that the members have open, and of the
+   * earlier processes that wrote those copies.
+   */
   present: ReadonlySet<number> = new Set()
   outages: Outages | undefined
-  /** Whether no member of the last recorded view is present, so that all shards are unavailable. */
+  /** Whether every member of the last view that the voters recorded is missing. All shards are then unavailable. */
   isBlocked = false
   /** Whether this node has taken all of its shards over. */
   isRestored = false
@@ -118,13 +124,19 @@ export class Replication implements ReplicatedShards {
   /** Since when view changes have waited for missing disks. */
   #waitingSince: number | undefined
   /**
-   * Whether the others may have gone on without this member since its last settled view, as they do during a long
-   * pause.
+   * Whether the other members may have changed the view without this member since its last completed view change. That
+   * happens when this process is paused for long.
    */
   #mayHaveMissedViews = false
-  /** The views under which an owner may be writing: the last one that has settled here, and those collected since. */
+  /**
+   * The views (numbered member lists) under which an owner may still be writing: the view of the last change that has
+   * finished on this node, and each later view that has reached the `collecting` phase.
+   */
   #activeViews: readonly View[] = []
-  /** The last settled view change, unless the others may have gone on without this node since. */
+  /**
+   * The last view change that has finished. Undefined if the other members may have changed the view without this node
+   * since then.
+   */
   #settled: ViewChange | undefined
   /**
    * Whether a view change has passed `proposing` since the last settled view. If so, this node's backups may contain
@@ -157,7 +169,8 @@ export class Replication implements ReplicatedShards {
   ) {
     const random = (): number => env.random()
     const elapsed = (): number => owner.elapsed()
-    // Versions come from this clock. It starts at 4 or more, because 0 to 3 stand for the conditions of a write.
+    // A write's version is a reading of the ring's clock. The clock starts at 4 or more, because an operation's
+    // `condition` is either a version or one of the constants 0 to 3.
     const openedAtUs = Math.min(Math.max(4, 1000 * owner.wallClock()), MAX_TIME_US)
     this.#env = env
     this.#ownership = ownership
@@ -168,7 +181,8 @@ export class Replication implements ReplicatedShards {
     this.#resets = ownership.resets
     this.#clockOffsetUs = openedAtUs - 1000 * elapsed()
     this.#maxClockOffsetUs = this.#clockOffsetUs + MAX_SKEW_US
-    // Any first view number is safe. Using the time lets a restarted cluster outrank a leftover member of the old one.
+    // Any first view number is safe. The time in seconds is used so that a restarted cluster has higher view numbers
+    // than a member that is left over from before the restart.
     this.#change = new ViewChange(Math.floor(openedAtUs / 1e6), 0)
     this.#maxNumber = this.#change.number + MAX_NUMBER_STEP
     this.local = new ShardTable(elapsed, () => this.#setTimer(TIMERS.sweep, SWEEP_MS))
@@ -198,7 +212,8 @@ export class Replication implements ReplicatedShards {
         return this.#change.phase === 'settled'
       },
       send: (to, header, records) => this.#send(to, header, records),
-      // A write is aborted only with a view change. After `reading`, every backup knows that it may have such a write.
+      // An aborted write counts as final once the view change has passed `reading`. Writes are aborted only in a view
+      // change, and by that phase every backup knows that its copy may contain aborted writes.
       isFinal: ({ state }) =>
         state === 'committed' ||
         (state === 'aborted' && PHASES.indexOf(this.#change.phase) > PHASES.indexOf('reading')),
@@ -231,7 +246,10 @@ export class Replication implements ReplicatedShards {
     return this.#links.size === 0
   }
 
-  /** Whether every shard has all of its copies, or this node neither has nor should have any. */
+  /**
+   * Whether the latest view change has finished, so that every shard is on all of its holders. Also true if this node
+   * has a weight of 0 and no copies to hand over.
+   */
   get isSettled(): boolean {
     return this.#change.phase === 'settled' || (!this.#isHolder && this.#ownership.self.weight === 0)
   }
@@ -248,7 +266,10 @@ export class Replication implements ReplicatedShards {
     return this.#waitingSince !== undefined
   }
 
-  /** Whether a member may still return from its disk with a write that was never acknowledged, and undo a removal. */
+  /**
+   * Whether removals must leave tombstones, because a view change among members with disks is in progress. A disk may
+   * still return with a write that was never acknowledged, and that write would bring a removed key back.
+   */
   get #isMerging(): boolean {
     return this.#change.phase !== 'settled' && this.primary.view?.hasDisks === true
   }
@@ -273,9 +294,11 @@ export class Replication implements ReplicatedShards {
     if (!isOwner && !this.isReadable(id, allowsPending)) return false
     const shard = this.local.get(id)
     if (allowsPending || shard === undefined) return shard?.get(key)
-    // A takeover cannot commit while a holder's disk fails, and reads must not wait for the repair.
+    // After a takeover, reads wait until all holders have stored the copy. They do not wait if a holder's disk has
+    // failed, because that would block them until the disk is repaired.
     if (isOwner && !shard.isCommitted && ![this, ...shard.backups].some((one) => one.hasDiskFailed)) return false
-    // No reader has seen a pending write, so a read can come before it, and need not wait for a slow backup.
+    // Read the committed copy, so that the read does not wait for a slow backup. That is safe because no client has
+    // seen a pending write. The exception is a lazy write, whose client already has its response.
     return shard.lastWrite(key)?.mode === 'lazy' ? shard.get(key) : shard.copy.get(key)
   }
 
@@ -307,7 +330,10 @@ export class Replication implements ReplicatedShards {
     this.write(shard, { ...this.nextStamp(shard), entries: keys.map((key) => [key, undefined]), result: undefined })
   }
 
-  /** Takes a shard over before the others, if that is still to be done. Returns whether this node serves the shard. */
+  /**
+   * Returns whether this node serves a shard as its owner. If the shard is still waiting for its takeover, starts that
+   * now, ahead of the other shards.
+   */
   #prepare(id: number): boolean {
     const availability = this.availabilityOf(id)
     if (availability !== 'collected') return availability === 'serving'
@@ -347,7 +373,9 @@ export class Replication implements ReplicatedShards {
     return [...this.#links.values()].filter((link) => members.some(({ instance }) => instance === link.instance))
   }
 
-  /** Stops serving, as an owner and as a backup, because the others may have gone on without this node. */
+  /**
+   * Stops serving, as an owner and as a backup, because the other members may have changed the view without this node.
+   */
   #resign(): void {
     this.#settled = undefined
     this.primary.resign()
@@ -378,7 +406,10 @@ export class Replication implements ReplicatedShards {
     this.#restart(digest)
   }
 
-  /** Makes this member store its shards in `copy`. Call it while the member's weight is still 0. */
+  /**
+   * Gives this member its storage: from now on, it writes its shards to the on-disk `copy`. Call it while the member's
+   * weight is still 0, so that the member owns no shard before it can store one.
+   */
   attach(copy: StoredCopy, directory: Directory): void {
     const clocks = { wallClock: () => this.#owner.wallClock(), time: () => this.time }
     const owner = { ...this.#linkOwner, ...clocks, id: this.#self.id }
@@ -388,7 +419,8 @@ export class Replication implements ReplicatedShards {
   }
 
   /**
-   * Takes over the copy of a process that has ended. This member then counts like one that returns from a partition.
+   * Takes over the on-disk copy of a process that has ended. A new view change then merges that copy's data, as if this
+   * member were returning from a partition.
    */
   adopt(copy: StoredCopy): void {
     this.#disk?.adopt(copy)
@@ -397,14 +429,15 @@ export class Replication implements ReplicatedShards {
     this.#learn(copy)
   }
 
-  /** Call it when the disk could not store a batch. It counts as failed until it has stored that batch. */
+  /** Call it when the disk could not store a batch. The disk counts as failed until a retry has stored that batch. */
   onDiskFailure(): void {
     ;(this.#disk as Disk).hasFailed = true
     this.#wake()
   }
 
   /**
-   * Adopts a stored copy's clock and history, and starts a view change with a higher number than any in that history.
+   * Continues from a copy on the disk: adopts its clock, and merges its history of views (numbered member lists). Then
+   * starts a view change whose number is higher than that of every stored view.
    */
   #learn({ history, clockOffsetUs }: StoredCopy): void {
     this.adoptTime(1000 * this.#owner.wallClock() + clockOffsetUs)
@@ -425,7 +458,10 @@ export class Replication implements ReplicatedShards {
     return true
   }
 
-  /** Records that an awaited member will not return. The next view change tells the others. */
+  /**
+   * Records that a missing member, whose copies the map was waiting for, will not return. Starts a view change, which
+   * tells the other members.
+   */
   onExited(id: number): void {
     if (this.#isClosed || this.#history.exited.has(id) || !this.awaited.some((member) => member.id === id)) return
     this.#history.exited.add(id)
@@ -437,8 +473,8 @@ export class Replication implements ReplicatedShards {
     let link = this.#links.get(peer)
     if (link === undefined || header.from < link.remoteId) return
     if (link.remoteId === 0 && header.to !== 0 && header.to !== link.id) return link.notify()
-    // A higher id means that the sender has declared this node failed. Another member may have served this node's
-    // shards.
+    // If the sender's end of the link has a new, higher id, the sender has declared this node failed. Start over with a
+    // new link, because another member may have served this node's shards meanwhile.
     if (link.remoteId !== 0 && header.from > link.remoteId) link = this.#replaceLink(link, link.id)
     const now = this.#owner.elapsed()
     const isNext = link.isNext(header)
@@ -582,7 +618,8 @@ export class Replication implements ReplicatedShards {
     yield* this.primary.restoreAll(history.cost)
     change.isRestored = true
     this.#emit('progress')
-    // A member that is alone serves reads even if its disk is full. It then must not consider anything collected.
+    // A member that is alone does not wait for a full disk, so that it can still serve reads. If the history could not
+    // be stored, the member must keep the earlier views, because their writes may not be on its disk.
     const maySettle = disk === undefined || (yield* disk.record(history, this.isAlone))
     yield* change.finishPhase()
 
@@ -610,7 +647,10 @@ export class Replication implements ReplicatedShards {
     if (views.length > 2 * TUNING.tenure) this.#settled = undefined
   }
 
-  /** Waits until all members propose the same view, and have the writes that this node has sent before. */
+  /**
+   * Proposes a view, and waits until all members have proposed the same one, and have received this node's earlier
+   * writes.
+   */
   *#propose(change: ViewChange): Work<View> {
     const ownership = this.#ownership
     const { number, digest } = change
@@ -661,12 +701,14 @@ export class Replication implements ReplicatedShards {
       yield* until(() => isBusy !== undefined)
       const hasTime = isExpected && this.#owner.elapsed() < since + this.#owner.graceMs
       const retryAt = this.#ticks + SEARCH_TICKS.waiting
-      // There is no time limit while a process outside the view has a copy open on this host that may be the newest.
+      // Keep waiting beyond the grace period while a process that is not a member has a copy open on this host, if that
+      // copy may have the newest data.
       isDone = !hasTime && !(isBusy && (isColdStart || mayBeOutdated))
       if (!isDone) yield* until(() => this.#ticks >= retryAt)
     }
     this.#waitingSince = undefined
-    // Keep tombstones, because a stopped server may return with a copy. Members without a history cannot rule that out.
+    // Make deletions leave tombstones, because a stopped member may return with deleted keys on its disk. The same
+    // applies if the history is empty, because the members then cannot know whether such a disk exists.
     if (isExpected || (view.hasDisks && history.latest === 0)) this.keepTombstones(TOMBSTONE_MS)
     // If a member has returned under the same name but without its stored copy, that copy is lost and no longer
     // awaited.
@@ -739,20 +781,25 @@ export class Replication implements ReplicatedShards {
       const isOutdated =
         this.#owner.register !== undefined &&
         (this.#history.hasReplaced(shard, self) || outages.isOutdated(shard, self))
-      // A former owner gives up a shard whose backup has failed, because only the new owner can replace that backup.
+      // If this node is no longer the shard's owner and one of the shard's backups has failed, this node aborts its
+      // pending writes. They would never commit, because only the new owner can replace that backup.
       if (isOutdated || (owner !== undefined && shard.backups.some(({ isClosed }) => isClosed))) primary.demote(shard)
       if (isOutdated) local.drop(shard)
       else owner?.send({ type: 'offer', shard: shard.id, offer: shard.copy })
       yield cost
     }
-    // With the clients' highest sequence numbers, a new owner recognizes a request that has been delayed.
+    // Send every owner the highest request number that this node has seen in each client slot. A new owner needs these
+    // numbers to reject an old request that arrives late, instead of running it.
     for (const slot of local.slots()) {
       for (const { instance } of view.placement.candidates) links.get(instance)?.send({ type: 'slot', ...slot })
       yield cost
     }
   }
 
-  /** Reports the members with which keys were lost, and returns the outages that still keep keys waiting. */
+  /**
+   * Emits a `loss` event if the last copies of some keys are gone for good. Returns the outages whose missing members
+   * may still return with keys.
+   */
   *#report(outages: Outages): ReturnType<Outages['findAwaited']> {
     const lost = yield* outages.findLost()
     const members = [...new Set(lost.map(({ name }) => name))]
@@ -772,15 +819,15 @@ export class Replication implements ReplicatedShards {
   }
 
   /**
-   * Returns whether a missing member's process is still running. The process has then closed the map, and so has
-   * discarded its copies.
+   * Returns whether a member that is missing from the map has closed the map, and so has discarded its copies. That is
+   * the case if the member's process is still running. Always false without `requireQuorum`.
    */
   #hasClosed(instance: number): boolean {
     if (this.#owner.register === undefined) return false // it has left them on its disk
     return instance === this.#owner.instance || this.#ownership.hasAnswered(instance)
   }
 
-  /** Returns false if a record contradicts this node's state. */
+  /** Handles a record from another member. Returns false if the record contradicts this node's state. */
   #onRecord(link: Link, record: LinkRecord, isLazy: boolean): boolean {
     const { participant } = link
     if (record.type === 'proposal') {
@@ -799,8 +846,8 @@ export class Replication implements ReplicatedShards {
   }
 
   /**
-   * Applies an owner's record to this node's backup. The backup need not compare versions, because the owner has
-   * already collected this copy, or has sent the copy itself.
+   * Applies a record from a shard's owner to this node's backup copy. This node need not check whether its own copy is
+   * newer, because the owner has either compared that copy with its own during the view change, or has sent it.
    */
   #store(link: Link, record: Extract<LinkRecord, { readonly shard: number }>, isLazy: boolean): boolean {
     const { local, primary } = this
@@ -874,7 +921,10 @@ export class Replication implements ReplicatedShards {
     if (isRunning || this.local.mayExpire) this.#setTimer(TIMERS.sweep, isRunning ? 0 : SWEEP_MS)
   }
 
-  /** Only the owner removes an expired entry, as a write, so that no failover brings it back. */
+  /**
+   * Removes the expired entries of the shards that this node owns. Each removal is replicated like a write, so that a
+   * backup that becomes the owner cannot bring the entry back.
+   */
   *#removeExpired(): Work {
     const { local, primary } = this
     const now = this.#owner.elapsed()
@@ -883,7 +933,7 @@ export class Replication implements ReplicatedShards {
       const { id, copy, pending } = shard
       const isDue = copy.nextExpiry <= now && pending === undefined && this.#ownership.serves(id)
       let keys = isDue && !this.#isMerging && primary.availabilityOf(id) === 'serving' ? copy.expired(now) : []
-      // A tombstone lasts for as long as a disk may return with its key.
+      // Keep expired tombstones while a missing member may return, because its disk may still have the deleted keys.
       if (keys.length > 0 && !this.#owner.register && this.#change.outages?.isAway(id))
         keys = keys.filter((key) => copy.get(key)?.isTombstone === false)
       local.mayExpire ||= copy.nextExpiry < Number.POSITIVE_INFINITY

@@ -2,39 +2,45 @@ import type { ByteReader, ByteWriter } from 'hearsay-common'
 
 /** The largest value that a copy holds, in bytes. */
 export const MAX_COPIED_BYTES: number = 1024 * 1024
-/** The size up to which a shard accepts writes. Two such copies, merged after a partition, still fit in one message. */
+/**
+ * The size up to which a shard accepts writes. It is chosen so that two full copies, merged after a partition, still
+ * fit in one message.
+ */
 export const MAX_SHARD_BYTES: number = 7 * 1024 * 1024
 /** The latest time at which a ring's clock starts, in microseconds since the Unix epoch. It is in the year 2096. */
 export const MAX_TIME_US = 4e15
-/** How long a result is kept if its client sends nothing more. No operation is retried for that long. */
+/**
+ * How long the result of a write is kept for retries, unless the client's next request replaces it. Clients stop
+ * retrying well before that.
+ */
 export const RESULT_MS = 600_000
 /** The largest response that is kept for a retry, in bytes. */
 export const MAX_RESULT_BYTES = 32_768
-/** The highest writer id. V8 stores smaller integers without an allocation. */
+/** The highest writer id. It has 30 bits, because V8 stores integers of that size without an allocation. */
 export const MAX_WRITER: number = (1 << 30) - 1
 /** The approximate memory that an entry needs besides its key and value. */
 const ENTRY_BYTES = 200
-/** The approximate memory that a shard with a value needs besides its entries. */
+/** The approximate memory that a shard needs besides its entries, once it has at least one value. */
 export const INDEX_BYTES = 550
-/** The longest key that is received, in UTF-16 code units. */
+/** The longest key that is accepted from another member, in UTF-16 code units. */
 const MAX_KEY_LENGTH = 1024
 /** A version vector keeps this many recent writers, and also every writer of an entry that still exists. */
 const RECENT_WRITERS = 8
 /** Values up to this size are kept as strings, which need a third of the memory of a small `Uint8Array`. */
 const MAX_PACKED_BYTES = 2048
 const MAX_TTL_MS = 1e15
-/** The most entries, writers and results that a received copy or change has. */
+/** The most entries, writers and results that are accepted in a copy or a change from another member. */
 const MAX_RECEIVED = { entries: 131_072, writers: 1024, results: 16_384 } as const
 
 /**
- * What a full map may do with an entry. It never evicts one that is `kept`. A session or a cached value is `unused`
- * until a client has read it, and then `used`.
+ * The eviction classes of entries. A full map never evicts a `kept` entry. A session or a cached value can be evicted:
+ * it is `unused` until a client has read it, and then `used`.
  */
 export const USES = { kept: 0, unused: 1, used: 2 } as const
 
 /**
- * The current time and the limits for decoding a copy. The limits rise over time, so a peer cannot block later writes
- * by sending the highest allowed version.
+ * The current time, and the highest version and view number that decoding accepts. These limits rise over time. With
+ * fixed limits, a peer could block all later writes by sending the highest allowed version.
  */
 export interface Clock {
   /** The time from which TTLs count. */
@@ -68,7 +74,10 @@ export class Entry implements Dot {
   readonly version: number
   /** When the owner removes the entry, on this member's monotonic clock. */
   readonly expiresAt: number
-  /** One of {@link USES}. A read is not a change, so this field and the next can differ between the copies. */
+  /**
+   * One of {@link USES}. This field and `usedAt` can differ between the copies of an entry, because reads are not
+   * replicated like writes.
+   */
   use: number
   /** When the entry was last written or read, on this member's monotonic clock. */
   usedAt: number
@@ -124,8 +133,9 @@ export class Entry implements Dot {
 }
 
 /**
- * The response to the latest operation in one slot of a client. A client has one operation per slot, so a higher
- * sequence number shows that it no longer needs the earlier result.
+ * The response to a client's latest request in one slot, kept for retries. A slot is a random id that a client uses for
+ * one request at a time. A higher sequence number in the slot therefore shows that the client no longer needs the
+ * earlier result.
  */
 export interface Result {
   readonly slot: number
@@ -170,7 +180,10 @@ export class ShardCopy implements Stamp {
   /** The results of the operations that have changed this shard, and that a client may still ask for again. */
   results: Result[] | undefined
   #entries: Map<string, Entry> | undefined
-  /** Pairs of a writer and its highest version. The last pair is the latest change, which identifies the whole copy. */
+  /**
+   * The version vector, as a flat list of pairs: a writer id, and that writer's highest version. The last pair is the
+   * latest change, and so identifies the state of the whole copy.
+   */
   #vector: number[] = []
   /** The version of the first change, or 0 if there was none. */
   #firstVersion = 0
@@ -232,7 +245,7 @@ export class ShardCopy implements Stamp {
     return true
   }
 
-  /** Returns a copy that also has some further changes. */
+  /** Returns a clone of this copy with `changes` applied. */
   with(changes: readonly Change[]): ShardCopy {
     const copy = new ShardCopy()
     for (const [key, entry] of this.entries) copy.#set(key, entry)
@@ -274,7 +287,7 @@ export class ShardCopy implements Stamp {
     return keys
   }
 
-  /** Expiry times are sent as the time that is left after `now`, so the members' clocks need not agree. */
+  /** Encodes the copy. Expiry times are written as durations from `now`, so that the members' clocks need not agree. */
   write(into: ByteWriter, now: number): void {
     into.integer(this.view)
     into.integer(this.#firstVersion)
@@ -313,9 +326,10 @@ export class ShardCopy implements Stamp {
   }
 
   /**
-   * Returns whether this copy lacks another copy's entry because it has removed that entry. If the entry is as old as
-   * the writers that this copy has forgotten, the vector cannot tell. A session or a cached value then counts as
-   * removed, because evicting one does less harm than undoing a logout.
+   * Given another copy's entry that this copy lacks, returns whether this copy has removed the entry, as opposed to
+   * never having seen it. The version vector cannot answer that if the entry is as old as the writers that were dropped
+   * from the vector. A session or a cached value then counts as removed, because losing one does less harm than undoing
+   * a logout.
    */
   #hasRemoved(entry: Entry): boolean {
     if (entry.use === USES.kept || this.#indexOf(entry.writer) >= 0) return this.covers(entry)
@@ -339,7 +353,7 @@ export class ShardCopy implements Stamp {
       yield { writer: this.#vector[i] as number, version: this.#vector[i + 1] as number }
   }
 
-  /** Makes some writers the most recent ones, and raises their versions. */
+  /** Records changes in the version vector: moves their writers to the end, and raises those writers' versions. */
   #record(dots: readonly Dot[]): void {
     const versions = new Map<number, number>()
     for (const { writer, version } of [...this.#dots(), ...dots]) {
@@ -356,7 +370,7 @@ export class ShardCopy implements Stamp {
       if (this.#indexOf(writer) < 0) this.#forgottenVersion = Math.max(this.#forgottenVersion, version)
   }
 
-  /** Returns the index of a writer's pair, or -2. */
+  /** Returns the index of a writer's pair in the version vector, or -2 if the vector lacks that writer. */
   #indexOf(writer: number): number {
     let at = this.#vector.length - 2
     while (at >= 0 && this.#vector[at] !== writer) at -= 2
@@ -365,14 +379,17 @@ export class ShardCopy implements Stamp {
 }
 
 /**
- * Returns the approximate memory of an entry, in bytes. Tombstones have a limit of their own, so that a deletion makes
- * room.
+ * Returns the approximate memory of an entry, in bytes. A tombstone counts as 0, so that a deletion always makes room.
+ * The number of tombstones is limited separately.
  */
 export function sizeOf(key: string, entry: Pick<Entry, 'isTombstone' | 'length'> | undefined): number {
   return entry === undefined || entry.isTombstone ? 0 : ENTRY_BYTES + key.length + entry.length
 }
 
-/** Returns by how much a member's memory grows if the entries of a shard, which have `bytes`, grow by `growth`. */
+/**
+ * Returns how much memory a member needs when a shard's entries grow from `bytes` by `growth`. That is `growth`, plus
+ * {@link INDEX_BYTES} if the shard was empty.
+ */
 export function withIndex(bytes: number, growth: number): number {
   return bytes === 0 && growth > 0 ? growth + INDEX_BYTES : growth
 }
@@ -429,8 +446,14 @@ export function readChange(from: ByteReader, clock: Clock): Change {
 }
 
 /**
- * Writes 0 for no entry, 1 for a tombstone, 2 for a final one, or else the length plus 3. An entry continues with its
- * TTL plus 1, or 0. Its use follows, and unless it is `kept`, for how long it has been idle.
+ * Encodes an entry as these fields:
+ *
+ * 1. The kind: 0 for no entry (nothing follows), 1 for a tombstone, 2 for a final tombstone, or else the value's length
+ *    plus 3.
+ * 2. The TTL plus 1, or 0 if the entry never expires.
+ * 3. The entry's `use`.
+ * 4. The time since the entry was last used, unless its `use` is `kept`.
+ * 5. The value.
  */
 function writeValue(into: ByteWriter, entry: Entry | undefined, now: number): void {
   if (entry === undefined) return into.integer(0)

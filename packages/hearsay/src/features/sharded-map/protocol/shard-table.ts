@@ -16,7 +16,7 @@ import {
 
 /** The most results that a member keeps for retries. A client needs one result per concurrent write. */
 const MAX_RESULTS = 1_000_000
-/** The most memory that the responses in those results have together, in bytes. */
+/** The most memory for the responses that a member keeps for retries, in bytes. */
 const MAX_RESPONSE_BYTES = 64 * 1024 * 1024
 const NO_LINKS: readonly Link[] = []
 
@@ -35,7 +35,7 @@ export const SHARD_TRANSITIONS: Readonly<Record<Shard['state'], readonly Shard['
   serving: ['fetching', 'backup'],
 }
 
-/** Called when a write is on all holders, or with false when this node has stopped waiting for that. */
+/** Called with true when a write is on all holders of its shard, or with false if this node has stopped waiting. */
 export type OnCommit = (isCommitted: boolean) => unknown
 
 /** A change that an owner has sent to the backups. */
@@ -53,9 +53,11 @@ export class Shard {
   state: 'backup' | 'fetching' | 'unavailable' | 'serving' = 'backup'
   /** The shard's entries. On the owner, they include only the committed writes. */
   copy: ShardCopy = new ShardCopy()
-  /** The number of the view in which the copy has come to this member. */
+  /**
+   * The number of the view (the numbered member list) that was current when this member created or received the copy.
+   */
   receivedIn: number
-  /** On a backup: the owner's batch that has last changed the copy. */
+  /** On a backup: the sequence number of the last batch from the owner that changed this copy. */
   changedIn = 0
   /** On the owner: the number of the view that {@link backups} is based on. */
   preparedIn = 0
@@ -63,7 +65,8 @@ export class Shard {
   backups: readonly Link[] = NO_LINKS
   pending: Write[] | undefined
   /**
-   * On the owner: whether all holders have the copy. After a takeover, it may have writes that a crash can still undo.
+   * On the owner: whether all holders have stored the copy. It is false at the start of a takeover, when the copy may
+   * contain writes that a crash can still undo.
    */
   isCommitted = true
   /** This member's writer id in the version vector. It is reset whenever the copy may lose this member's writes. */
@@ -76,12 +79,12 @@ export class Shard {
     this.receivedIn = view
   }
 
-  /** The stamp of the copy with all pending writes. */
+  /** The stamp that the copy will have once all pending writes have committed. */
   get latest(): Stamp {
     return this.pending?.at(-1)?.change ?? this.copy
   }
 
-  /** The memory of the entries with all pending writes, in bytes. */
+  /** The memory that the entries will use once all pending writes have committed, in bytes. */
   get bytes(): number {
     return (this.pending?.at(-1) ?? this.copy).bytes
   }
@@ -90,7 +93,7 @@ export class Shard {
     return this.pending !== undefined
   }
 
-  /** Returns a key's entry with all pending writes. */
+  /** Returns a key's entry as it will be once all pending writes have committed. */
   get(key: string): Entry | undefined {
     const write = this.lastWrite(key)
     return write === undefined ? this.copy.get(key) : write.change.entries.find(([written]) => written === key)?.[1]
@@ -152,18 +155,21 @@ interface Slot {
 export class ShardTable {
   /** The approximate memory of all entries and their shards, in bytes. */
   bytes = 0
-  /** The part of that memory which only `unused` entries need. */
+  /** The part of `bytes` that evicting all `unused` entries would free. */
   unusedBytes = 0
-  /** The memory that writes of evictable entries have added since this was last reset. */
+  /** The memory that writes of evictable entries have added since eviction last ran. */
   growth = 0
-  /** The memory that the last of those writes has added. */
+  /** The memory that the latest write of an evictable entry has added. */
   lastGrowth = 0
   /** The number of entries that have a value. */
   keys = 0
   tombstones = 0
-  /** The highest version of a final tombstone that has been removed. Logouts before that may have been forgotten. */
+  /**
+   * The highest version of any removed final tombstone (the record of a logout). A logout before that time may have
+   * been forgotten.
+   */
   forgottenUntil = 0
-  /** The number of the last view in which this member has offered its copies. */
+  /** The number of the last view for which this member has told the shards' owners which copies it has. */
   view = 0
   /** Whether an entry or a result that expires has been seen since the last sweep began. */
   mayExpire = false
@@ -251,7 +257,10 @@ export class ShardTable {
     this.#shards.delete(shard.id)
   }
 
-  /** Returns the response to an operation that has run, or `'superseded'` if its client has moved on. */
+  /**
+   * Returns the recorded response to a request, or undefined if there is none. Returns `'superseded'` if the client has
+   * since sent a later request in the same slot.
+   */
   resultOf(id: number, slot: number, sequence: number): Uint8Array | 'superseded' | undefined {
     const pending = this.get(id)?.lastWrite(slot)?.change.result
     if (pending?.sequence === sequence) return pending.response
@@ -307,7 +316,7 @@ export class ShardTable {
     invariant(this.bytes >= 0 && this.keys >= 0, 'the totals of the copies are never negative')
   }
 
-  /** Makes a result the latest of its slot, unless there is a later one. */
+  /** Records a result as the latest in its client's slot. Returns false if the slot already has a later request. */
   #register(shard: Shard, { slot, sequence, response }: Result): boolean {
     if (sequence < (this.#slots.get(slot)?.sequence ?? 0)) return false
     this.#set(slot, { sequence, forgetAt: this.#now() + RESULT_MS, bytes: response.length, shard })

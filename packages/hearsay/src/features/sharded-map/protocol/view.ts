@@ -15,11 +15,11 @@ import {
 export interface Replica {
   /** A random number. A process gets a new one each time that it opens the map. */
   readonly id: number
-  /** Its IP address. */
+  /** The member's IP address. */
   readonly host: string
-  /** Its option `backups`. */
+  /** The value of the member's option `backups`. */
   readonly backups: number
-  /** Whether its copies outlast its process. */
+  /** Whether the member stores its copies on a disk, so that they outlast its process. */
   readonly hasDisk: boolean
 }
 
@@ -28,7 +28,7 @@ export interface ViewMember extends Replica, Candidate {
   readonly instance: number
 }
 
-/** The members of a ring at one time, and so the holders of each shard. */
+/** A numbered list of a ring's members. It determines each shard's holders: the owner and the backups. */
 export class View implements Ballot {
   readonly number: number
   /** A hash of the members. Two nodes compute the same digest if they know the same versions of the same members. */

@@ -1,6 +1,9 @@
 type Limit = 'batchBytes' | 'windowBytes' | 'diskBatchBytes' | 'diskRecordBytes' | 'stepCost' | 'restoring' | 'tenure'
 
-/** The sizes that only affect speed. The check `sharded-map` varies them, so that a few keys reach every path. */
+/**
+ * Limits that affect only speed. The check `sharded-map` varies them, so that a run with few keys still reaches every
+ * code path.
+ */
 export const TUNING: Record<Limit, number> = {
   /** A batch takes no more records once it has this size. */
   batchBytes: 256 * 1024,
@@ -8,13 +11,16 @@ export const TUNING: Record<Limit, number> = {
   windowBytes: 1024 * 1024,
   /** A batch for the disk takes no more shards once it has this size. */
   diskBatchBytes: 2 * 1024 * 1024,
-  /** What a record on the disk is assumed to cost besides its content. It is one page. */
+  /** The assumed cost of a record on the disk besides its content: one disk page. */
   diskRecordBytes: 4096,
   /** The budget of work per turn of the event loop. One unit is the cost of ranking one member for one shard. */
   stepCost: 4096,
   /** How many shards are fetched or restored at once. */
   restoring: 256,
-  /** If the placement changes this often without a takeover, an owner stops serving until its next takeover. */
+  /**
+   * If the shards are reassigned this many times since an owner last took its shards over, the owner stops serving
+   * until its next takeover.
+   */
   tenure: 64,
 }
 
