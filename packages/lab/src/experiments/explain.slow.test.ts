@@ -113,6 +113,22 @@ describe('a scenario', () => {
     expect((await timelineOf(`{ nodes: 3, durationMs: 20000, ${fields} }`)).replace(/\s+/g, ' ')).toMatch(expected)
   })
 
+  it('has the results of both runs of a comparison in its JSON', async () => {
+    const { stdout } = await simulate(
+      '{ protocol: swim, nodes: 3, durationMs: 5000, compare: partitionGuard }',
+      '--json',
+    )
+    const { compare, off, on } = JSON.parse(stdout) as Record<string, unknown>
+    expect([compare, typeof off, typeof on]).toEqual(['partitionGuard', 'object', 'object'])
+    expect(on).not.toEqual(off)
+  })
+
+  it.each(['stormControll', 'handlerMs', 7])('cannot compare %j, which is no boolean setting', async (compare) => {
+    const { code, stderr } = await simulate(JSON.stringify({ protocol: 'topics', nodes: 3, durationMs: 5000, compare }))
+    expect(code).toBe(2)
+    expect(stderr).toMatch(/compare.*stormControl/s)
+  })
+
   it('keeps the rare events of a long timeline', async () => {
     const writes = Array.from({ length: 150 }, (_, i) => ({ at: 100 * i, kind: 'write', node: 0 }))
     const actions = [{ at: 0, kind: 'loss', probability: 0.01 }, ...writes, { at: 9000, kind: 'crash', nodes: [2] }]
@@ -123,8 +139,12 @@ describe('a scenario', () => {
 })
 
 async function timelineOf(scenario: string): Promise<string> {
+  return (await simulate(scenario)).stderr
+}
+
+function simulate(scenario: string, ...flags: string[]): ReturnType<typeof runLab> {
   const folder = mkdtempSync(join(tmpdir(), 'hearsay-timeline-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   writeFileSync(join(folder, 'run.yaml'), scenario)
-  return (await runLab(['sim', 'run', join(folder, 'run.yaml')])).stderr
+  return runLab(['sim', 'run', join(folder, 'run.yaml'), ...flags])
 }

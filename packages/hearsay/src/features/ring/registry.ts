@@ -83,7 +83,8 @@ export const ringRegistry: Plugin<RingRegistry> = {
     watchIncompatible(context, mounted.peers, updateWeights)
     context.onEvent(({ type }) => (type as string) === 'partition' && updateWeights())
 
-    // The handoff starts in `leave`, while hooks can still write to stores, and may continue in `drain`.
+    // `node.leave()` runs the `leave` hooks first, and then the `drain` hooks. The handoff starts in the first phase,
+    // because stores still accept writes then. The second phase waits for the handoff to finish.
     context.hook('leave', ({ signal }) => {
       isLeaving = true
       const handovers = all().map((open) => open.handOver({ signal: forkSignal(signal) }))

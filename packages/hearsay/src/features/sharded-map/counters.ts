@@ -21,7 +21,7 @@ export interface CountLimits {
   readonly writeMs: number | undefined
 }
 
-/** The requests of a key that this node has answered from its own table, and that the owner has not confirmed. */
+/** The part of a key's count that this node has counted locally. The key's owner has not confirmed that part yet. */
 interface Difference {
   /**
    * `unsent` is one operation that combines the requests not yet sent to the key's owner. `since` is the time of the

@@ -280,7 +280,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
   /**
    * Returns whether this node must become a voter (a member that counts toward the quorum) before it takes copies of
    * shards. The rule exists because a new member in a crash loop could otherwise stop all writes: after each crash, the
-   * other members would wait for its lease to expire. A node need not wait if the map has no other owner.
+   * other members would wait for its lease to expire. The rule does not apply if no other member keeps keys.
    */
   #mustWaitForVote(): boolean {
     const { isConfirmed, placement } = this.context.ownership

@@ -35,7 +35,8 @@ const HEAP_SHARE = 1 / 5
 const MAX_DEFAULT_BYTES = 512 * 1024 * 1024
 /**
  * A node rejects replicated entries once a map uses this multiple of `maxBytes` (or of the default `maxBytes`, if that
- * is larger). Taking over a failed member's keys can exceed `maxBytes`, but only a faulty member sends this much.
+ * is larger). A map may exceed `maxBytes` somewhat during a failover. Only a buggy or hostile member sends enough to
+ * reach this multiple.
  */
 const FATAL_MULTIPLE = 4
 const { weight, tags, requireQuorum, codec, signal } = RING_RULES

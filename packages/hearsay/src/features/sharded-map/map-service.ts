@@ -278,8 +278,8 @@ export class MapService {
     const { ownership, run } = this.#holder.context
     const shards = this.#shards
     const { restoredIn, lazy } = shards
-    // Wait for the pending lazy writes, which are answered before they commit. The scan must include them, because
-    // their callers already have a response.
+    // A lazy write is acknowledged before it commits. Its caller expects the scan to include it, so the scan waits
+    // until the pending lazy writes have committed.
     if (lazy.length > 0) await Promise.all(lazy.map((shard) => new Promise((resolve) => shard.afterPending(resolve))))
     if (restoredIn === undefined || shards.restoredIn !== restoredIn || !ownership.isReady || !ownership.isInTerm)
       return NOTHING

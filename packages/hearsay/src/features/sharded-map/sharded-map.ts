@@ -129,7 +129,7 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
   }
 
   /**
-   * @internal Like `getEntry()`, but it may show a write that is not on all holders yet, and so never waits for one.
+   * @internal Like `getEntry()`, but does not wait for replication. It may show a write that some holders still lack.
    * @param isUse - Whether the read is for a client, and so protects the key from eviction.
    */
   async peek(

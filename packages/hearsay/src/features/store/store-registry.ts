@@ -70,8 +70,9 @@ export class StoreRegistry {
   /** For each store, the last time that it rejected a record from an untrusted writer. */
   readonly #untrustedAt = new Map<string, number>()
   #hasJoined = false
-  /** Whether `leave()` was called. Running handlers can still open stores until `#isLeaving` is set. */
+  /** The first stage of leaving: `leave()` was called, but running handlers can still open stores. */
   #willLeave = false
+  /** The second stage of leaving, in which no store can be opened. */
   #isLeaving = false
 
   constructor(context: PluginContext) {

@@ -31,7 +31,7 @@ const PULL_TIMEOUT_MS = 250
  * that has already synced.
  */
 const FULL_SYNC_MS = 2000
-/** How long a member tries to get another member's state. After that, it treats its catalog as complete without it. */
+/** How long this node tries to get a member's services. After that, the catalog counts as synced without them. */
 const GIVE_UP_MS = 15_000
 /** A replica holds both old and new entries during a transfer. */
 const MAX_REPLICA = { bytes: 2 * MAX_LISTED.bytes, weight: 2 * MAX_LISTED.weight }

@@ -121,7 +121,7 @@ export class Replication implements ReplicatedShards {
   #clockOffsetUs: number
   #self: Replica
   #disk: Disk | undefined
-  /** Since when view changes have waited for missing disks. */
+  /** The time at which this node began to wait for members that are down, and whose disks may have newer copies. */
   #waitingSince: number | undefined
   /**
    * Whether the other members may have changed the view without this member since its last completed view change. That
@@ -342,12 +342,12 @@ export class Replication implements ReplicatedShards {
   }
 
   /**
-   * Returns whether this node may serve reads of a shard as a backup. Its copy must have exactly the committed writes
-   * (Terrace and Freedman, "Object Storage on CRAQ", 2009).
+   * Returns whether this node may serve reads of a shard as a backup. Its copy must have all committed writes, and by
+   * default no others (Terrace and Freedman, "Object Storage on CRAQ", 2009).
    *
-   * A backup keeps serving during a view change, which a slow member can delay. That is safe while every write needs
-   * this node's acknowledgment. Writes stop needing it only when this node is declared failed, or has offered its
-   * copies for a view in which it is not a holder.
+   * A backup keeps serving during a view change, which a slow member can delay. That is safe as long as no write can
+   * commit without this node's acknowledgment. The backup therefore stops serving in two cases: it may have been
+   * declared failed, or it has agreed to a new view in which it no longer holds the shard.
    * @param allowsPending - Whether the backup may also have writes that have not committed yet.
    */
   isReadable(id: number, allowsPending: boolean): boolean {
@@ -846,8 +846,8 @@ export class Replication implements ReplicatedShards {
   }
 
   /**
-   * Applies a record from a shard's owner to this node's backup copy. This node need not check whether its own copy is
-   * newer, because the owner has either compared that copy with its own during the view change, or has sent it.
+   * Applies a record from a shard's owner to this node's backup copy. The backup copy cannot be newer than the owner's
+   * copy, so no check is needed. The owner has either seen the backup copy during the view change, or has supplied it.
    */
   #store(link: Link, record: Extract<LinkRecord, { readonly shard: number }>, isLazy: boolean): boolean {
     const { local, primary } = this

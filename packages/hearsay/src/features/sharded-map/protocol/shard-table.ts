@@ -16,7 +16,7 @@ import {
 
 /** The most results that a member keeps for retries. A client needs one result per concurrent write. */
 const MAX_RESULTS = 1_000_000
-/** The most memory for the responses that a member keeps for retries, in bytes. */
+/** A member keeps its responses, so that a retried request does not run twice. This limits their total size. */
 const MAX_RESPONSE_BYTES = 64 * 1024 * 1024
 const NO_LINKS: readonly Link[] = []
 
@@ -165,8 +165,8 @@ export class ShardTable {
   keys = 0
   tombstones = 0
   /**
-   * The highest version of any removed final tombstone (the record of a logout). A logout before that time may have
-   * been forgotten.
+   * A logout leaves a tombstone, which is removed after a while. This is the highest version among the removed
+   * tombstones. Versions are timestamps, so a logout from before this time may have been forgotten.
    */
   forgottenUntil = 0
   /** The number of the last view for which this member has told the shards' owners which copies it has. */

@@ -61,7 +61,7 @@ export function respond(context: TopicContext, to: PeerId, stream: HeldStream, {
   if (inFlightMs >= 100) (log.responses ??= new Map()).set(to, { first, until: env.now() + inFlightMs })
 }
 
-/** Returns the number of the last message that is known to precede a subscription. */
+/** Returns the sequence number after which a subscriber needs the messages. `since` is the time of its subscription. */
 function startOf({ log, sentSince = 0 }: HeldStream, since: number): number | undefined {
   let start = log.lastBefore(since)
   for (const batch of start === undefined ? [] : log.from(start + 1)) {
