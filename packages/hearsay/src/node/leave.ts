@@ -72,6 +72,8 @@ export interface Lifecycle {
    * its supervisor restarts it.
    */
   onFailure?: ((cause: string) => void) | undefined
+  /** What the user should do if work does not finish before the shutdown's deadline. */
+  timeoutAdvice: string
   logger?: Logger | undefined
   /** The node's timers, which may run in virtual time. */
   timers?: Scheduler | undefined
@@ -93,7 +95,7 @@ export function lifecycleOf(node: object): Lifecycle {
   if (!(key in node)) {
     const steps = { beforeServers: new Map(), withServers: new Map() }
     const flags = { isStopping: false, acceptsMessages: true, isStandalone: () => false }
-    const value: Lifecycle = { ...flags, work: new RunningWork(), ...steps }
+    const value: Lifecycle = { ...flags, timeoutAdvice: 'raise timeoutMs', work: new RunningWork(), ...steps }
     Object.defineProperty(node, key, { value })
   }
   return Reflect.get(node, key) as Lifecycle
@@ -109,7 +111,7 @@ export function trackHandler(node: object, description: string, result: Promise<
   result.then(end, (error: unknown) => {
     end()
     if (error instanceof HearsayError && error.code === 'ERR_CLOSED')
-      lifecycle.reportProblem?.(`${description} did not finish in time: raise timeoutMs`, error)
+      lifecycle.reportProblem?.(`${description} did not finish in time: ${lifecycle.timeoutAdvice}`, error)
   })
 }
 

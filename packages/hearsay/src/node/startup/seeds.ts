@@ -26,6 +26,7 @@ const ADVICE = {
     'check that a seed is running and reachable, with the same key and label, and set portCount if it runs workers; if no cluster is running, start one on one node with `hearsay bootstrap` or node.bootstrap()',
   split:
     'if they are running, there are two clusters until you repair the network or the firewall; if they are gone for good, remove them from join',
+  starting: 'this node will be ready as soon as the waiting seed is, so act only if that seed does not start',
   dns: 'a DNS name must also list the instances that are not ready yet',
 }
 
@@ -166,7 +167,7 @@ export class Seeds {
     const advice =
       startsInMs > 0
         ? `if no seed answers, this node starts the cluster in ${Math.ceil(startsInMs / 1000)} s; to start it now, use \`hearsay bootstrap\` or node.bootstrap()`
-        : [...(hasNoAddress ? [ADVICE.dns] : []), ADVICE.seeds].join('; ')
+        : [...(hasNoAddress ? [ADVICE.dns] : hasMember ? [ADVICE.starting] : []), ADVICE.seeds].join('; ')
     return [{ code: 'ERR_NO_SEED', message, advice }]
   }
 

@@ -7,7 +7,7 @@ import { fastifyHearsay } from '../../adapters/fastify/index.ts'
 import { optionsFromEnv } from './options-from-env.ts'
 import { createProbes } from './probes.ts'
 import { sharedNode } from './shared-node.ts'
-import { handleShutdown } from './shutdown.ts'
+import { handleShutdown, Shutdown } from './shutdown.ts'
 
 afterEach(() => {
   vi.restoreAllMocks()
@@ -134,6 +134,19 @@ describe('handleShutdown()', () => {
     vi.stubEnv('pm_id', '0')
     expect(() => handleShutdown(node, { delayMs: 1000 })).toThrow('half of timeoutMs, which is 1440')
     expect(process.listenerCount('SIGINT')).toBe(listeners)
+  })
+
+  // regression: under PM2, a higher `timeoutMs` alone only gets the process killed before it can report anything
+  it.each([
+    [{}, 100, 'raise timeoutMs'],
+    [{ pm_id: '0', kill_timeout: '200' }, undefined, "raise PM2's kill_timeout"],
+    [{ pm_id: '0' }, 100, "raise both timeoutMs and PM2's kill_timeout"],
+  ])('names the limit that a slow step has hit, with the variables %j', async (env, timeoutMs, advice) => {
+    for (const [name, value] of Object.entries({ pm_id: undefined, ...env })) vi.stubEnv(name, value)
+    const shutdown = new Shutdown(await virtualNetwork().createNode(), { timeoutMs, server: [] })
+    const report = vi.spyOn(shutdown.problems, 'report').mockImplementation(() => {})
+    await shutdown.run('afterLeave', 'afterLeave', () => new Promise(() => {}))
+    expect(report.mock.calls).toEqual([[`afterLeave did not finish in time: ${advice}`]])
   })
 
   it('keeps its handlers if the node closes without a leave, because the other steps remain', async () => {

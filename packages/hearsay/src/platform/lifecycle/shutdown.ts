@@ -117,6 +117,7 @@ export class Shutdown {
     this.#node = node
     this.#options = options
     this.#lifecycle = lifecycleOf(node)
+    this.#lifecycle.timeoutAdvice = adviceOnTimeout(options)
     this.problems = new Problems(this.#lifecycle.logger)
     this.servers = new ServerDrain(options.server && [options.server].flat())
   }
@@ -167,7 +168,7 @@ export class Shutdown {
   /** Runs a step, and reports a problem if it fails or misses its deadline. */
   async run(name: string, step: Step, action: (() => unknown) | undefined): Promise<void> {
     if (!(await this.#attempt(name, step, action)))
-      this.problems.report(`${name} did not finish in time: raise timeoutMs`)
+      this.problems.report(`${name} did not finish in time: ${this.#lifecycle.timeoutAdvice}`)
   }
 
   async #drain(cause: string): Promise<void> {
@@ -195,7 +196,7 @@ export class Shutdown {
     )
     const unfinished = await closing
     if (unfinished[0] !== undefined) {
-      const advice = `raise timeoutMs to give requests more than ${this.#limitMs('servers')} ms, and end each response even if its client has gone`
+      const advice = `${this.#lifecycle.timeoutAdvice} to give requests more than ${this.#limitMs('servers')} ms, and end each response even if its client has gone`
       problems.report(
         `${plural(unfinished.length, 'request')} did not finish in time, such as ${unfinished[0]}: ${advice}`,
       )
@@ -236,7 +237,7 @@ export class Shutdown {
 
     await until(() => work.busy().length === 0, this.#deadline('listeners'))
     for (const description of new Set(work.busy().map((task) => task.description)))
-      this.problems.report(`${description} did not finish in time: raise timeoutMs`)
+      this.problems.report(`${description} did not finish in time: ${this.#lifecycle.timeoutAdvice}`)
     this.#hasLeft = true
   }
 
@@ -289,6 +290,12 @@ function checkShutdownOptions(options: ShutdownOptions): number {
   })
   if (delayMs < DEADLINES.servers * timeoutMs) return timeoutMs
   throw badOption(`delayMs is ${delayMs}, but must be less than half of timeoutMs, which is ${timeoutMs}`, 'delayMs')
+}
+
+/** Says which setting gives a shutdown more time. PM2 kills the process at `kill_timeout`, whatever `timeoutMs` is. */
+function adviceOnTimeout({ timeoutMs }: ShutdownOptions): string {
+  if (process.env['pm_id'] === undefined) return 'raise timeoutMs'
+  return timeoutMs === undefined ? "raise PM2's kill_timeout" : "raise both timeoutMs and PM2's kill_timeout"
 }
 
 /** Returns the default shutdown timeout. Under PM2, it depends on the application's `kill_timeout`. */
