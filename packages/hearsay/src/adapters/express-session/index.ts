@@ -45,9 +45,6 @@ interface Stored {
   readonly key: string
   /** The session as it is stored in the map. It is empty while a save is in progress. */
   readonly text: string
-  /** The cookie's `expires` and `originalMaxAge`, as they appear in `text`. */
-  readonly expires: unknown
-  readonly maxAge: unknown
   /**
    * The session lasts at least until this time, by the map's `now()`. It is -Infinity if the session may never have
    * been saved.
@@ -316,7 +313,6 @@ export class SessionStore extends Store {
     if (entry === undefined || text === GENERATION_MARK) return null
     const session = parse(text)
     const { cookie } = session
-    const { expires, originalMaxAge: maxAge } = cookie ?? {}
     const leftMs = entry.ttlMs > GRACE_MS ? entry.ttlMs - GRACE_MS : renewedUntil - now
     if (leftMs <= 0) return !isForClient || (await this.#end(key, entry.version)) ? null : this.#load(key, true)
     // A session that has been read is evicted last. The first read is also recorded with a write, because the message
@@ -326,19 +322,11 @@ export class SessionStore extends Store {
     let cookieExpiry = expiryOf(session)
     // Move `expires` forward if it has passed or is about to, because Fastify would refuse the session. The stored
     // `expires` can be outdated, because a renewal changes only the key's TTL.
-    if (cookie && typeof maxAge === 'number' && (cookieExpiry ?? Infinity) <= Date.now() + 1000) {
+    if (typeof cookie?.originalMaxAge === 'number' && (cookieExpiry ?? Infinity) <= Date.now() + 1000) {
       cookieExpiry = Date.now() + leftMs
       Object.assign(cookie, { expires: new Date(cookieExpiry).toISOString() })
     }
-    this.#stored.set(session, {
-      key,
-      text,
-      expires,
-      maxAge,
-      endsAt: now + leftMs - 1,
-      version: entry.version,
-      cookieExpiry,
-    })
+    this.#stored.set(session, { key, text, endsAt: now + leftMs - 1, version: entry.version, cookieExpiry })
     return session as SessionData
   }
 
@@ -379,8 +367,16 @@ export class SessionStore extends Store {
       lifeMs >= 1 && !this.#disableTouch && this.#stored.get(session)?.text !== '' && text.startsWith(prefix ?? '')
     const isUnmodified = mayRenew && typeof session.isModified === 'function' && !session.isModified()
     const current = isUnmodified ? await this.#load(key) : mayRenew && 'req' in session ? session : null
-    if (current !== null && isUnchanged(this.#storedFor(key, current), session, text))
-      return this.#renew(key, current, lifeMs, this.#ttlOf(session, lifeMs))
+    const stored = current && this.#storedFor(key, current)
+    if (current && stored) {
+      const ttlMs = this.#ttlOf(session, lifeMs)
+      const difference = differenceOf(stored.text, text)
+      // If this request has loaded the session and left it unmodified, other data comes from a concurrent request.
+      // Writing the session would undo that request's change.
+      const isOutdated = difference === 'data' && isUnmodified && (expected !== undefined || isFromCookie(session, id))
+      if (isOutdated || (difference === 'none' && !this.#isShortened(stored.endsAt, ttlMs)))
+        return this.#renew(key, current, lifeMs, ttlMs)
+    }
     const isSaved = await (lifeMs < 1 ? this.#destroy(key, prefix) : this.#write(id, session, text, lifeMs, prefix))
     if (!isSaved && expected !== undefined)
       throw Object.assign(new Error('the session has expired, or has been destroyed or regenerated'), {
@@ -392,8 +388,7 @@ export class SessionStore extends Store {
     const key = keyOf(id)
     const now = this.#map.now()
     const { endsAt = -Infinity } = this.#storedFor(key, session) ?? {}
-    const { expires, originalMaxAge: maxAge } = session.cookie ?? {}
-    const saving = { key, text: '', expires: expires?.toJSON?.(), maxAge, endsAt }
+    const saving = { key, text: '', endsAt }
     const ttlMs = this.#ttlOf(session, lifeMs)
     // A new session may overwrite a tombstone, because `genid` may return the id of a destroyed session. That is safe
     // only until the cookie is sent. After that, the tombstone may come from this client's logout.
@@ -425,10 +420,15 @@ export class SessionStore extends Store {
     const { endsAt = -Infinity } = this.#storedFor(key, loaded) ?? {}
     if (endsAt === -Infinity) return this.#load(key).then((found) => found && this.#touch(key, session, found))
     const ttlMs = this.#ttlOf(session, lifeMs)
-    if (endsAt - this.#map.now() >= ttlMs - GRACE_MS + DRIFT_MS)
+    if (this.#isShortened(endsAt, ttlMs))
       return this.#map.change(key, { type: OPERATIONS.expire, condition: CONDITIONS.always, ttlMs }, this.#limits)
     this.#renew(key, loaded, lifeMs, ttlMs)
     return undefined
+  }
+
+  /** Returns whether a new TTL makes a session end before `endsAt`. */
+  #isShortened(endsAt: number, ttlMs: number): boolean {
+    return endsAt - this.#map.now() >= ttlMs - GRACE_MS + DRIFT_MS
   }
 
   /**
@@ -507,17 +507,24 @@ function parse(text: string): AnySession {
 }
 
 /**
- * Returns whether `text` equals the stored session, apart from a later `expires` and a slight drift of
- * `originalMaxAge`.
+ * Compares two versions of a session, as they are stored in the map. Returns `none` if they differ only in the times
+ * that the frameworks update for each request. Returns `data` if they also differ in the application's data. Returns
+ * `all` if the generation or an attribute of the cookie has changed.
  */
-function isUnchanged(stored: Stored | undefined, { cookie }: AnySession, text: string): boolean {
-  if (stored === undefined) return false
-  const { text: before, expires, maxAge } = stored
-  const later = cookie?.expires?.toJSON?.() ?? ''
-  if (typeof maxAge !== 'number' || typeof expires !== 'string' || later < expires) return text === before
-  if (!(Math.abs(maxAge - (cookie?.originalMaxAge ?? Number.NaN)) <= DRIFT_MS)) return false
-  const renewed = before.replace(`"expires":"${expires}"`, `"expires":"${later}"`)
-  return text === renewed.replace(`"originalMaxAge":${maxAge},`, `"originalMaxAge":${cookie?.originalMaxAge},`)
+function differenceOf(before: string, after: string): 'none' | 'data' | 'all' {
+  if (before === after) return 'none'
+  if (before.slice(0, before.indexOf('{')) !== after.slice(0, after.indexOf('{'))) return 'all'
+  const { cookie: oldCookie, ...oldData } = parse(before)
+  const { cookie, ...data } = parse(after)
+  const isSameMaxAge = Math.abs((oldCookie?.originalMaxAge ?? 0) - (cookie?.originalMaxAge ?? 0)) <= DRIFT_MS
+  if (!isSameMaxAge || attributesOf(oldCookie) !== attributesOf(cookie)) return 'all'
+  return JSON.stringify(oldData) === JSON.stringify(data) ? 'none' : 'data'
+}
+
+/** Returns a cookie's attributes as JSON. `expires` is one of them only if it is not computed from `maxAge`. */
+function attributesOf(cookie: AnySession['cookie']): string {
+  const expires = typeof cookie?.originalMaxAge === 'number' ? undefined : cookie?.expires
+  return JSON.stringify({ ...cookie, expires, originalExpires: undefined, originalMaxAge: undefined })
 }
 
 /**

@@ -25,6 +25,7 @@ afterAll(() => Promise.all(closers.map(async (close) => close())))
 interface Session {
   user?: string
   visits?: number
+  cookie: { expires?: Date | null | undefined }
   destroy(callback: () => void): unknown
   regenerate(callback: () => void): unknown
 }
@@ -37,6 +38,9 @@ async function act(path: string, current: Session): Promise<string> {
   if (path === '/logout') await new Promise<void>((resolve) => current.destroy(resolve))
   if (path === '/regenerate') await new Promise<void>((resolve) => current.regenerate(resolve))
   if (path === '/slow') current.visits = await duringSlow().then(() => 1)
+  if (path === '/slow-read') await duringSlow()
+  if (path === '/rename') current.user = 'ravi'
+  if (path === '/shorten') current.cookie.expires = new Date(Date.now() + 60_000)
   return current.user ?? 'nobody'
 }
 
@@ -89,6 +93,22 @@ describe.each(['express', 'fastify'] as const)('SessionStore with %s', (name) =>
     expect((await map.getEntry(id))?.ttlMs).toBeLessThanOrEqual(1.01 * HOUR_MS + GRACE_MS + 1)
   })
 
+  // regression: Fastify puts the previous expiry into the cookie, which made every request look like a change
+  it('does not write the session for a request that only reads it', async () => {
+    const own = node.shardedMap(`${name}-reads`)
+    const get = await logIn(await SERVERS[name](new SessionStore(own)))
+    const id = (await own.keys().next()).value as string
+    const saved = await own.get(id)
+    for (let i = 0; i < 3; i++) expect(await get('/')).toBe('asha')
+    expect(await own.get(id)).toBe(saved)
+  })
+
+  it('does not let a request that only reads undo a concurrent change', async () => {
+    const get = await logIn(await SERVERS[name](store))
+    duringSlow = () => get('/rename')
+    expect([await get('/slow-read'), await get('/')]).toEqual(['asha', 'ravi'])
+  })
+
   it.each(['a logout', 'clear()'])('does not let a running request undo %s', async (end) => {
     const get = await logIn(await SERVERS[name](store))
     duringSlow = () => (end === 'clear()' ? promisify(store.clear.bind(store))() : get('/logout'))
@@ -121,6 +141,14 @@ describe.each(['express', 'fastify'] as const)('SessionStore with %s', (name) =>
     expect([await get('/slow'), await get('/')]).toEqual(['asha', 'nobody'])
     expect([await readMapKey(node, ring, id), await deleteMapKey(node, ring, id)]).toEqual([undefined, false])
   })
+})
+
+it('shortens a session whose expiry a request of Fastify has moved closer', async () => {
+  const map = node.shardedMap('shortened')
+  const get = await logIn(await SERVERS.fastify(new SessionStore(map)))
+  await get('/shorten')
+  const id = (await map.keys().next()).value as string
+  expect((await map.getEntry(id))?.ttlMs).toBeLessThanOrEqual(1.01 * 60_000 + GRACE_MS + 1)
 })
 
 it('accepts a new login under the id of a destroyed session', async () => {
