@@ -168,10 +168,10 @@ describe('a node with a slow listener', () => {
     it('keeps answering probes in a long flood, counts what it drops, and then catches up', async () => {
       const { net, a, slow, seen, recordSuspects } = await cluster(options)
       const suspects = recordSuspects()
-      const stop = net.setInterval(() => a.sendEvent('flood'), 20)
-      await net.advance(100_000)
+      const stop = net.setInterval(() => a.sendEvent('flood'), 8)
+      await net.advance(60_000)
       stop()
-      await net.advance(90_000)
+      await net.advance(240_000)
       a.sendEvent('last')
       await net.advance(1000)
       expect(suspects).toEqual([])
@@ -179,10 +179,32 @@ describe('a node with a slow listener', () => {
       expect(slow.stats().dropped).toHaveProperty('ERR_OVERLOADED')
     })
 
-    it('delivers the waiting events before it closes', async () => {
-      const { net, slow, seen, names } = await healed(options)
-      await net.settle(slow.close())
-      expect(seen).toEqual(names)
+    it('does not make a new event wait for the missed ones', async () => {
+      const { net, b, seen, names } = await healed(options)
+      await net.advance(5000)
+      b.sendEvent('new')
+      await net.advance(1000)
+      expect(seen).toContain('new')
+      await net.advance(60_000)
+      expect(seen.filter((name) => name !== 'new')).toEqual(names)
     })
+
+    it('closes without delivering the waiting events, and counts them', async () => {
+      const { net, slow, seen, names } = await healed(options)
+      await net.advance(1000)
+      await net.settle(slow.close())
+      expect(seen.length).toBeLessThan(50)
+      expect(slow.stats().dropped).toMatchObject({ ERR_OVERLOADED: names.length - seen.length })
+    })
+  })
+
+  it('limits the backlog of its own events', async () => {
+    const net = virtualNetwork()
+    const node = await net.createNode()
+    const seen = record(node.on('event', () => net.block(node, 5)))
+    for (let i = 0; i < 5000; i++) node.sendEvent(`e${i}`)
+    await net.advance(60_000)
+    expect([seen.length < 5000, seen.at(-1)]).toEqual([true, 'e4999'])
+    expect(node.stats().dropped).toEqual({ ERR_OVERLOADED: 5000 - seen.length })
   })
 })

@@ -89,10 +89,10 @@ interface SeenEvent {
 export class Serf implements Layer<SerfMessage> {
   readonly queries: Queries
   /**
-   * Set this to `false` while the application is behind with its user events. The layer then ignores the events of
-   * other members. It does not mark them as seen, so a later push-pull recovers those that are still recent.
+   * Set this to `false` while the application is behind with its user events. The layer then ignores the events in
+   * push-pulls. It does not mark them as seen, so a later push-pull recovers those that are still recent.
    */
-  acceptsEvents = true
+  recoversEvents = true
   readonly #env: Env
   readonly #membership: Membership
   readonly #options: Required<SerfLayerOptions>
@@ -494,7 +494,7 @@ export class Serf implements Layer<SerfMessage> {
   #onEventOrQuery(from: PeerId, message: UserEvent | Query): void {
     if (this.#held !== undefined) return this.#hold(this.#held, from, message)
     if (message.tag === SERF_TAGS.query) return this.queries.onMessage(from, message)
-    const outcome = this.acceptsEvents ? this.#receiveEvent(message) : 'ERR_OVERLOADED'
+    const outcome = this.#receiveEvent(message)
     if (outcome !== 'new' && outcome !== 'duplicate') this.#membership.reject(from, outcome)
   }
 
@@ -572,7 +572,7 @@ export class Serf implements Layer<SerfMessage> {
     else if (this.queries.clock.time > queryTime) this.queries.noteMissed()
     const hasEventTime = this.#witnessClock(exchange, this.#eventClock, state.eventLtime)
     if (hasEventTime && join?.replay === false && !this.#isReturning(join, state)) this.#skipEvents(state.eventLtime)
-    if (hasEventTime && this.acceptsEvents && !mayBeReplay && (join !== undefined || !this.#isAboutToSkip()))
+    if (hasEventTime && this.recoversEvents && !mayBeReplay && (join !== undefined || !this.#isAboutToSkip()))
       this.#recoverEvents(from, state.events)
     this.#sendMissedPrunes(from, state)
     this.#shareResumedClocks(state)
