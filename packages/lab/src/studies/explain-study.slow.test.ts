@@ -36,6 +36,7 @@ describe('the output of a study', () => {
     const text = printed(study, run)
     for (const part of [study.question, system, 'Every guarantee', ...rows.map(([label]) => `${label} │`)])
       expect(text).toContain(part)
+    expect(text).toMatch(/gossip library hearsay.*we checked the following\. \w.* s of real time/)
     expect(text).not.toMatch(/nodes=|Regression guards|We measured/)
     expect(printed(study, run, true)).toMatch(/nodes=.*Guarantees/)
 

@@ -1,3 +1,4 @@
+import { plural } from 'hearsay-common'
 import type { EvaluatedClaim } from '../experiments/evaluate-claims.ts'
 import { describeFailure, type Explanation, formatRough } from '../experiments/explain.ts'
 import type { Figure } from '../experiments/figure.ts'
@@ -5,6 +6,7 @@ import { INTRODUCTIONS, type Introduction } from './introductions.ts'
 import type { StudyRun } from './run-study.ts'
 import type { Study } from './study.ts'
 
+const ABOUT = 'This study is a simplified model, built with the gossip library hearsay.'
 const UNKNOWN_CAUSE = 'We do not know why they differ. The model’s network and workload are our own assumptions.'
 
 /** Explains a run of a study in plain words. @throws Error if the study has no introduction */
@@ -13,25 +15,46 @@ export function explainStudy({ name, question }: Study, run: StudyRun): Explanat
   if (introduction === undefined) throw new Error(`the study ${name} has no introduction; add one to introductions.ts`)
   const missed = run.claims.filter(({ verdict }) => verdict === 'missed')
   const paragraphs = [
-    `${introduction.system} ${introduction.setup}`,
+    ...`${ABOUT} ${introduction.system} ${introduction.setup}`.split('\n'),
     ...run.summary,
-    conclude(run.claims),
+    describeFailure(run.claims) ?? describeGuarantees(run.claims),
+    ...compareWithReport(run.claims),
     ...missed.map((claim) => describeDifference(claim, introduction)),
   ]
-  return { question, paragraphs: paragraphs.map((text) => text.replaceAll(' %', '%')), plot: plotOf(introduction, run) }
+  return {
+    question,
+    paragraphs: paragraphs.map((text) => text.replace(/ ([%×])/g, '$1')),
+    plot: plotOf(introduction, run),
+  }
 }
 
-function conclude(claims: readonly EvaluatedClaim[]): string {
-  const outcome = describeFailure(claims) ?? 'Every guarantee that this run checked held.'
+/** Lists the guarantees that held. Omits those without an upper bound, which only check that the run was not empty. */
+function describeGuarantees(claims: readonly EvaluatedClaim[]): string {
+  const held = claims.filter(({ claim }) => claim.provenance === 'guarantee' && claim.band.max !== undefined)
+  const list = held.map(({ claim }) => sentence(claim.text)).join(' ')
+  return `Every guarantee held. A guarantee is a rule that no run may break, and we checked the following. ${list}`
+}
+
+/** Introduces the unsourced report, and counts its figures that the run reproduces. Empty if none is comparable. */
+function compareWithReport(claims: readonly EvaluatedClaim[]): string[] {
   const compared = claims.filter(({ verdict }) => verdict === 'met' || verdict === 'missed')
-  if (compared.length === 0) return `${outcome} This run is not comparable with the figures claimed for such a system.`
-  const met = compared.filter(({ isInBand }) => isInBand)
-  return `${outcome} Of the figures claimed for such a system, the run reproduces ${met.length} of ${compared.length}.`
+  if (compared.length === 0) return []
+  const met = compared.filter(({ isInBand }) => isInBand).length
+  const rest =
+    met === compared.length
+      ? 'Pass --claims to see the comparison.'
+      : 'A difference is not a failure of hearsay, because the report may be wrong or may assume other conditions. Only the differences are listed below.'
+  return [
+    `We also compared the results with a report on gossip systems that cites no sources. This run reproduces ${met} of ${plural(compared.length, 'figure')} from that report. ${rest}`,
+  ]
+}
+
+function sentence(text: string): string {
+  return text.endsWith('.') ? text : `${text}.`
 }
 
 function describeDifference({ claim, measured }: EvaluatedClaim, { differences }: Introduction): string {
-  const statement = claim.text.replace(/\.$/, '')
-  return `${statement}. We measured ${formatRough(measured.value, claim.unit)}. ${differences[claim.measure] ?? UNKNOWN_CAUSE}`
+  return `${sentence(claim.text)} We measured ${formatRough(measured.value, claim.unit)}. ${differences[claim.measure] ?? UNKNOWN_CAUSE}`
 }
 
 /**

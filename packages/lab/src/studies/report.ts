@@ -16,7 +16,7 @@ export function studyPage(study: Study, run: StudyRun): string {
   return page(
     `hearsay: ${study.name}, seed ${run.seed}`,
     html`<header><h1>${study.title}</h1>
-<p>hearsay case study <code>${study.name}</code> · ${describeRun(run).join(' · ')}</p>
+<p>hearsay case study <code>${study.name}</code> · ${describeRun(run).join(' ')}</p>
 <p>This is a simplified model. It says nothing about what a company runs.</p>
 ${totalTiles(run.claims)}</header>
 <main><section><h2>${study.question}</h2>

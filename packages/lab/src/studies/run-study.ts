@@ -128,13 +128,15 @@ export function failuresOf({ claims }: StudyRun): string[] {
     .map(({ claim, measured }) => `${claim.id}: ${claim.text} (measured ${measured.value})`)
 }
 
-/** Describes the conditions of a run: its seed, network, data and duration, and what it did not measure. */
+/** Describes a run in sentences: its seed, network, duration and data, and what it did not measure. */
 export function describeRun({ seed, isReal, data, seconds, notMeasured }: StudyRun): string[] {
+  const network = isReal ? 'real sockets on this machine' : 'a simulated network and clock'
+  const generated = `The input was generated. To use real data (${data.generated.join(', ')}), pass --data.`
   return [
-    `seed ${seed}, ${isReal ? 'loopback sockets' : 'virtual time'}, ${seconds.toFixed(1)} s`,
-    ...(data.real.length > 0 ? [`real data: ${data.real.join(', ')}`] : []),
-    ...(data.generated.length > 0 ? [`generated input in place of ${data.generated.join(', ')} (see --data)`] : []),
-    ...(notMeasured.length > 0 ? [`not measured in this run: ${notMeasured.join(', ')}`] : []),
+    `This run used seed ${seed} and ${network}, and took ${seconds.toFixed(1)} s of real time.`,
+    ...(data.real.length > 0 ? [`It read real data from ${data.real.join(', ')}.`] : []),
+    ...(data.generated.length > 0 ? [generated] : []),
+    ...(notMeasured.length > 0 ? [`It did not measure these claims: ${notMeasured.join(', ')}.`] : []),
   ]
 }
 

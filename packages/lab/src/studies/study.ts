@@ -59,7 +59,7 @@ export interface StudyClaim extends Claim {
 
 /** The result of one run of a study. */
 export interface StudyResult {
-  /** The answer to the study's question, in one to five sentences built from the measurements. */
+  /** The answer to the study's question, in paragraphs built from the measurements. The first answers it directly. */
   readonly summary: readonly string[]
   /**
    * The measurements, by name. Names use kebab-case and end with the unit, as in `detection-p99-s`. All values must be

@@ -23,13 +23,16 @@ export function printStudy(
   width: number = textWidth(),
 ): void {
   const parameters = Object.entries(run.parameters).map(([name, value]) => `${name}=${value}`)
-  const details = hasClaims ? `Parameters: ${parameters.join(' ')}` : '--claims shows the parameters and every check.'
-  const footer = `${study.name}, ${describeRun(run).join('; ')}. ${details}`
+  const details = hasClaims
+    ? `Parameters: ${parameters.join(' ')}`
+    : 'Pass --claims to see the parameters and every check.'
+  const footer = `${study.name}: ${describeRun(run).join(' ')} ${details}`
   const text = renderExplanation(explainStudy(study, run), footer, width)
   if (output.mode === 'tsv') {
     process.stderr.write(`${stripVTControlCharacters(text)}\n\n`)
     printClaimRows(output, study.name, run.claims)
-    return printTotals(output, run.claims)
+    if (hasClaims) printTotals(output, run.claims)
+    return
   }
   output.line(text)
   if (hasClaims) printClaimGroups(output, run.claims, width)

@@ -56,7 +56,8 @@ async function runUntilInterrupted(study: Study, options: StudyRunOptions): Prom
     throw new CliError(EXIT.usage, `--data or HEARSAY_DATA: ${data}: no such folder`)
   if (size === 'full') process.stderr.write('a run with --full can take many minutes\n')
   if (size === 'small') process.stderr.write('--small shows that the study runs; its results need the default size\n')
-  if (size === 'default' && Object.keys(parameters).length === 0) announceDuration(study.seconds, '--small is faster')
+  if (size === 'default' && Object.keys(parameters).length === 0)
+    announceDuration(study.seconds, 'more if it is busy, less with --small')
   using bar = new ProgressBar()
   const startedAt = performance.now()
   const onProgress = (done: number, step: string): void =>

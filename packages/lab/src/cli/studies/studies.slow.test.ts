@@ -30,6 +30,12 @@ describe('hearsay-lab study', () => {
     )
   })
 
+  it('prints the totals of the claims only with --claims', async () => {
+    const args = ['study', 'run', 'flash-sale', '--small']
+    expect((await runLab(args)).stderr).not.toContain('Guarantees:')
+    expect((await runLab([...args, '--claims'])).stderr).toMatch(/^Guarantees: \d+ of \d+ pass$/m)
+  })
+
   it('refuses a size that would not fit in memory', async () => {
     const { code, stderr } = await runLab(['study', 'run', 'flash-sale', '--nodes', '2000'])
     expect([code, stderr]).toEqual([2, expect.stringMatching(/\d+ nodes would fit/)])
