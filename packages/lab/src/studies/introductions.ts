@@ -2,7 +2,7 @@
 export interface Introduction {
   /** The modeled system, in one sentence. */
   readonly system: string
-  /** The designs that the study compares, and the terms that its answer uses. */
+  /** The designs that the study compares, and the terms that its answer uses. A newline starts a paragraph. */
   readonly setup: string
   /** The title of the terminal's plot, with its unit. */
   readonly plot: string
@@ -16,10 +16,10 @@ export interface Introduction {
 export const INTRODUCTIONS: Readonly<Record<string, Introduction>> = {
   cassandra: {
     system:
-      'Cassandra is a database that replicates rows across regions, and detects failed nodes by gossiping heartbeats.',
+      'Cassandra is a database that keeps copies (replicas) of each row in several regions, and detects failed nodes by gossiping heartbeats.',
     setup:
-      'A node convicts a peer, which means that it marks the peer as down, when a measure of its silence (phi) passes a threshold. A write’s level says how many replicas must confirm it.',
-    plot: 'Acknowledged writes lost with a region, by level',
+      'A node marks a peer as down when the peer’s heartbeat is overdue by more than a threshold, which Cassandra calls phi. A lower threshold finds a crash sooner, but raises more false alarms, in which a live peer is marked as down.\nA write is acknowledged to the client once enough replicas have confirmed it. The write’s level says how many are enough. "one" needs a single replica, "local-quorum" a majority of the writer’s region, and "local-all" that whole region. "two-regions" also needs a replica in another region. Clients write at all four levels in three regions. One region is cut off from the others, then loses power and all its data, and restarts later.',
+    plot: 'Acknowledged writes that were lost with the region, by level',
     rows: [
       ['one', 'lost-one-writes'],
       ['local-quorum', 'lost-local-quorum-writes'],
@@ -27,13 +27,14 @@ export const INTRODUCTIONS: Readonly<Record<string, Introduction>> = {
       ['two-regions', 'lost-two-regions-writes'],
     ],
     differences: {
-      'lost-one-writes': 'A write is lost if all of its copies are in the region that fails.',
+      'lost-one-writes':
+        'A write is lost if all of its copies are in the region that fails, so the claim needs the level "two-regions".',
       'detection-p99-s':
         'The default threshold waits for about 18 heartbeat intervals, so the figure needs faster gossip or a lower threshold.',
       'messages-per-node-per-s':
-        'An exchange has three messages, and a node starts little more than one exchange per second.',
+        'A gossip exchange has three messages, and a node starts little more than one exchange per second. The protocol does not need as many messages as the report says.',
       'sketch-read-only-share':
-        'That share of the healthy nodes would become read-only, because a node contacts only a few peers in 10 s.',
+        'The right result would be 0%. The rule fails because a node talks directly to only a few peers in 10 s.',
     },
   },
   'swim-at-scale': {
@@ -58,25 +59,26 @@ export const INTRODUCTIONS: Readonly<Record<string, Introduction>> = {
   },
   consul: {
     system:
-      'In this Consul-like service catalog, gossip tells the load balancers of several datacenters which service instances are healthy.',
-    setup: 'The baseline sends each registration once to three members, and never forwards or expires it.',
-    plot: 'Time until every observer has seen a change (s)',
+      'A service catalog, such as Consul, lists the running copies (instances) of each service, so that load balancers send requests only to healthy ones.',
+    setup:
+      'Here, gossip spreads the catalog among the machines (members) of a datacenter, and between datacenters. We compare it with a simple baseline, which tells three members about a new instance, and never forwards or removes that entry.',
+    plot: 'Longest time until all load balancers know of a change (s)',
     rows: [
       ['new instance', 'visible-max-s'],
-      ['failed health check', 'service-removed-max-s'],
-      ['silent host (median)', 'host-removed-median-s'],
-      ['other datacenters', 'global-max-s'],
+      ['failed health checks', 'service-removed-max-s'],
+      ['unreachable machine', 'host-removed-max-s'],
+      ['change in another datacenter', 'global-max-s'],
     ],
     differences: {
       'pool-removed-max-s':
-        'A silent host is removed only after a probe has failed, the suspicion has timed out, and the verdict has spread.',
+        'An unreachable machine is removed only after it has missed a probe, it has not answered the suspicion in time, and that news has spread.',
     },
   },
   bitcoin: {
     system:
-      'Bitcoin relays each new block to all nodes, although they already hold most of its transactions in their pool of pending transactions (the mempool).',
+      'Bitcoin sends each new block of transactions to all nodes, although they already hold most of those transactions in their pool of pending transactions (the mempool).',
     setup:
-      'A compact block replaces the transactions with short ids. The overlap is the share of them that a receiver already has. The baseline pushes the compact block to all peers, instead of the three that asked for it.',
+      'A compact block lists short ids instead of the transactions, and a receiver fetches only the transactions that it lacks. The overlap is the share of a block’s transactions that a receiver already has.\nWe compare compact blocks with full blocks. We also simulate a spam storm, in which one node floods the network with transactions that pay no fee.',
     plot: 'What compact blocks save against full blocks (%)',
     rows: [
       ['block traffic', 'block-saved-share'],
@@ -85,11 +87,11 @@ export const INTRODUCTIONS: Readonly<Record<string, Introduction>> = {
     ],
     differences: {
       'transaction-last-s':
-        'The model has far fewer nodes than the real network, so a transaction needs fewer hops. The time also depends on the delay that we assume before each announcement.',
+        'The time depends on a random delay that we assume before a node announces a transaction. The model also has far fewer nodes than the real network, but that may not explain the gap. In a separate run, going from 40 to 300 nodes added only half a second.',
       'block-saved-share': 'A receiver still downloads the short ids, and every transaction that it lacks.',
       'node-saved-share': 'Compact blocks shrink only the blocks. Every transaction must still be announced and sent.',
       'storm-saved-share':
-        'The rate limit admits a fixed number of low-fee transactions per second, so the saving depends on that limit and on the workload.',
+        'The spammer’s neighbors must download the spam to see its fee, so the limit protects only the nodes behind them. In a small network, most nodes are its neighbors.',
     },
   },
   lightning: {
@@ -140,10 +142,10 @@ export const INTRODUCTIONS: Readonly<Record<string, Introduction>> = {
   },
   ethereum: {
     system:
-      'In an Ethereum-like blockchain, gossip spreads blocks, the votes of validators (attestations), and proofs that a validator voted twice.',
+      'In an Ethereum-like blockchain, gossip spreads new blocks, and the votes that participants (validators) cast on them.',
     setup:
-      'The baseline pushes whole blocks to random peers, and "gossipsub" sends them along a mesh. With "header-first", nodes gossip only the header and then fetch the body. A fork occurs if a miner finds a block before the previous one has arrived.',
-    plot: 'Copies of each block sent per node',
+      'Each vote goes only to one group of nodes, called a subnet. A validator that votes for two different blocks at once is cheating, and a node that sees both votes publishes them as a proof.\nWe compare three ways to spread a block. In the baseline, each node sends the whole block to random peers. With "gossipsub", it sends the whole block to a small, stable set of neighbors. With "header-first", it sends those neighbors only the block’s short header, and a neighbor that lacks the block then fetches it.',
+    plot: 'Traffic per node for one block, in copies of the block',
     rows: [
       ['baseline', 'sketch-copies'],
       ['gossipsub', 'gossipsub-copies'],
@@ -151,9 +153,9 @@ export const INTRODUCTIONS: Readonly<Record<string, Introduction>> = {
     ],
     differences: {
       'fork-rate-reduction':
-        'Forks depend on the delay. Sending headers first saves bytes, but adds a round trip to each hop.',
+        'The fork rate is roughly proportional to the time that a block travels. Header-first removes the duplicates, but a block must still cross the network hop by hop.',
       'bytes-saved-share':
-        'The saving depends on the baseline. Ours sends each node about ten copies of a block, where one is enough.',
+        'We accept 50% to 70% as a match, so a larger saving also counts as a difference. The saving depends on the baseline, and ours sends each node about ten copies of a block.',
     },
   },
   messaging: {
@@ -227,17 +229,17 @@ export const INTRODUCTIONS: Readonly<Record<string, Introduction>> = {
   },
   'contact-tracing': {
     system:
-      'In a contact tracing app inspired by Aarogya Setu, phones record each other’s Bluetooth beacons, and pass on the keys of diagnosed people when they meet.',
+      'A contact tracing app, inspired by India’s Aarogya Setu, alerts people who have spent 15 minutes near people who are later diagnosed with a disease.',
     setup:
-      'The baseline’s beacon is a hash of the user id, the time and a shared salt. An eavesdropper tries to link beacons to follow a person. Counts per area get random noise, and a smaller ε means more privacy.',
-    plot: 'Exposed people alerted without internet (%)',
+      'We call those people exposed.\nIn our design, each phone picks a secret key every day. It broadcasts a Bluetooth identifier (a beacon) that it derives from the key and changes every 10 minutes, and it records the beacons of nearby phones. After a diagnosis, the patient’s keys are published, so that other phones can recognize the patient’s beacons in their records. Usually a server delivers these keys. Here, phones pass them on when they meet.\nAn eavesdropper hears every beacon, and tries to follow a person by finding beacons that belong together. For comparison, a baseline computes each beacon from the user id, the time and a value that all phones know.',
+    plot: 'Exposed people who were alerted without a server (%)',
     rows: [
-      ['within 4 hours', 'alerted-in-4-h-share'],
+      ['at most 4 h late', 'alerted-in-4-h-share'],
       ['by the end of the run', 'alerted-offline-share'],
     ],
     differences: {
       'alerted-in-4-h-share':
-        'Without a server, keys move only when people meet, and some exposed people never meet a phone that has the key.',
+        'Without a server, keys move only when people meet, and some exposed people meet a phone that has the key late or never.',
     },
   },
   'multi-region': {
@@ -263,20 +265,21 @@ export const INTRODUCTIONS: Readonly<Record<string, Introduction>> = {
     },
   },
   byzantine: {
-    system:
-      'In a payment network, some members forge payments or spend the same money twice, and the honest members must exclude (quarantine) them.',
+    system: 'In a payment network, some members are attackers, and the honest members must exclude (quarantine) them.',
     setup:
-      'hearsay can quarantine a member on the proof of one lie. The baseline is a point system. A member starts at 50 points, gains 1 per valid message, loses 5 or 10 per lie, and is quarantined below 10.',
-    plot: 'Double spenders that were quarantined (%)',
+      'An attacker tells one of two kinds of lie. In a double spend, it signs two payments with the same money, and sends each to a different half of the network. In a forgery, it alters another member’s payment. The lie rate is the share of an attacker’s payments that are lies.\nWe compare hearsay’s defenses with a point system. In that system, a member starts with 50 points, and gains 1 for each valid payment. It loses 5 for a double spend and 10 for a forgery, and is quarantined below 10.',
+    plot: 'Attackers that were quarantined, at the main lie rate (%)',
     rows: [
-      ['hearsay', 'conflict-quarantined-share'],
-      ['point system', 'points-conflict-quarantined-share'],
+      ['double spends: hearsay', 'conflict-quarantined-share'],
+      ['double spends: point system', 'points-conflict-quarantined-share'],
+      ['forgeries: hearsay', 'forgery-quarantined-share'],
+      ['forgeries: point system', 'points-forgery-quarantined-share'],
     ],
     differences: {
       'points-conflict-quarantined-share':
-        'Valid messages earn points, so an attacker that lies rarely keeps a high score.',
+        'Valid payments earn points, so an attacker that lies rarely keeps a high score.',
       'points-conflict-remaining-share':
-        'An attacker keeps spending twice until it has lost its points, and valid messages earn them back.',
+        'The point system stops an attacker only when its points run out, and valid payments earn them back.',
     },
   },
 }

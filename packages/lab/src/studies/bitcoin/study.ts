@@ -11,24 +11,24 @@ const OVERLAPS = [0, 50, 90, 100]
 const SAMPLE_SIZE = 100
 
 const claims = [
-  claim('guarantee', 'nodes-without-root', { max: 0 }, 'Every node rebuilds a block with the original Merkle root'),
+  claim('guarantee', 'nodes-without-root', { max: 0 }, 'Every receiver of a compact block rebuilds the original block'),
   claim('guarantee', 'rebuilt-blocks', { min: 1 }, 'Blocks were rebuilt'),
-  claim('guarantee', 'missing-deliveries', { max: 0 }, 'All of the large network gets every block and transaction'),
-  claim('guarantee', 'lost-payments', { max: 0 }, 'Every payment reaches every honest node during the storms'),
+  claim('guarantee', 'missing-deliveries', { max: 0 }, 'Every block and transaction reaches every node'),
+  claim('guarantee', 'lost-payments', { max: 0 }, 'Even in a storm, every honest payment reaches every honest node'),
   claim('pilot', 'sketch-bytes-ratio', { min: 2 }, 'Pushing the compact block to all peers multiplies its bytes'),
   claim('pilot', 'delay-saved-share', { min: 0.7 }, 'Compact blocks remove most of the time to 90% of the nodes'),
   claim('unsourced', 'transaction-last-s', { min: 12 }, 'that a transaction took 12 s or more to reach all nodes'),
-  claim('unsourced', 'block-saved-share', { min: 0.9 }, '90% less data per block'),
+  claim('unsourced', 'block-saved-share', { min: 0.9 }, 'that compact blocks need 90% less data per block'),
   claim('unsourced', 'compact-p90-s', { max: 3 }, 'that a block reaches 90% of the nodes within 2 to 3 s'),
-  claim('unsourced', 'node-saved-share', { min: 0.75 }, '75% less bandwidth per node'),
-  claim('unsourced', 'storm-saved-share', { min: 0.8 }, 'that rate limiting cut the impact of a storm by 80%'),
+  claim('unsourced', 'node-saved-share', { min: 0.75 }, 'that compact blocks cut a node’s total traffic by 75%'),
+  claim('unsourced', 'storm-saved-share', { min: 0.8 }, 'that rate limiting cut the extra traffic of a storm by 80%'),
 ]
 
 /** Tests two cases: relaying a real block as a compact block, and relaying transactions during a spam storm. */
 export const study: Study<keyof Context['parameters']> = {
   name: 'bitcoin',
   title: 'Bitcoin: compact blocks and a spam storm',
-  question: 'How many bytes and seconds do compact blocks save, by mempool overlap, and what does a spam storm cost?',
+  question: 'How much traffic and time do compact blocks save, and what does a spam storm cost?',
   seconds: 12,
   parameters: {
     nodes: {
@@ -112,7 +112,9 @@ async function run(context: Context): Promise<StudyResult> {
   const stormSaved = (storm.bytes - limited.bytes) / Math.max(1, storm.bytes - calm.bytes)
   const percent = (share: number): string => `${Math.round(100 * share)}%`
   const cost = ({ bytesPerNode, p90S }: Spread): string =>
-    `${Math.round(bytesPerNode / 1000)} kB per node and ${p90S.toFixed(2)} s`
+    `${Math.round(bytesPerNode / 1000)} kB and ${p90S.toFixed(2)} s`
+  const change = (saved: number): string => `${percent(Math.abs(saved))} ${saved < 0 ? 'more' : 'less'}`
+  const otherOverlaps = [...sweep].filter(([, spread]) => spread !== ours)
   const figure = (title: string, yLabel: string, valueOf: (spread: Spread) => number) => ({
     title,
     xLabel: 'Mempool overlap (%)',
@@ -125,10 +127,10 @@ async function run(context: Context): Promise<StudyResult> {
   })
   return {
     summary: [
-      `${rebuilt} of ${nodes - 1} receivers rebuilt the block of ${block.transactions.length} transactions with the Merkle root ${root}.`,
-      `To reach 90% of ${layerNodes} nodes, the full block takes ${cost(legacy)}, the compact block at ${percent(overlap)} overlap ${cost(ours)}, and the baseline ${cost(sketch)}.`,
-      `Compact blocks save ${percent(blockSaved)} of the block traffic, and ${percent(nodeSaved)} of the traffic including transactions.`,
-      `A ${stormFactor}-fold storm multiplies the bytes that honest nodes receive by ${(storm.bytes / calm.bytes).toFixed(1)}; a rate limit on low fees removes ${percent(stormSaved)} of the increase.`,
+      `At ${percent(overlap)} overlap, a compact block needs ${change(blockSaved)} traffic than a full block, and ${change(1 - ours.p90S / legacy.p90S)} time. A node must also relay the transactions themselves, so in total it has ${change(nodeSaved)} traffic.`,
+      `We measure the traffic per node, and the time until 90% of ${layerNodes} nodes have the block. A full block takes ${cost(legacy)}, and a compact block takes ${cost(ours)}. At other overlaps, a compact block takes ${otherOverlaps.map(([x, spread]) => `${cost(spread)} at ${x}%`).join(', ')}.`,
+      `Normally, a node asks three of its peers to send it new compact blocks at once. Its other peers only announce a block, and wait for a request. If all peers send at once, the block takes ${cost(sketch)}. ${sketch.p90S < ours.p90S ? 'That is faster, because no node has to request the block' : 'That is no faster'}${sketch.bytesPerNode > ours.bytesPerNode ? ', and the extra traffic is the price of the duplicates' : ''}.`,
+      `A spam storm with ${stormFactor} times the usual number of transactions makes honest nodes receive ${(storm.bytes / calm.bytes).toFixed(1)} times the usual traffic, in a separate test with ${nodes} nodes. If each node accepts only one low-fee transaction per second, there is ${change(stormSaved)} extra traffic.`,
     ],
     measurements: {
       'rebuilt-blocks': rebuilt,

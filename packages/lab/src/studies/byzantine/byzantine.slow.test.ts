@@ -17,8 +17,10 @@ describe('byzantine', () => {
 
   it('reports the lie rates at which the point system is faster', async () => {
     const { summary, figures } = await frequent
-    expect(summary).toContainEqual(expect.stringMatching(/^Forgeries, by lie rate.*as well or better at .*100%\.$/))
-    expect(summary).toContainEqual(expect.stringMatching(/^Double spends, by lie rate.*as well or better at none\.$/))
+    expect(summary).toContainEqual(
+      expect.stringMatching(/Against forgeries, the point system did as well or better at every rate\.$/),
+    )
+    expect(summary).toContainEqual(expect.stringMatching(/Against double spends, hearsay did better at every rate\./))
     const secondsAtFullRate = (label: string): number =>
       figures[0]?.series.find((series) => series.label === label)?.points.find(({ x }) => x === 100)?.value ??
       Number.NaN

@@ -1,5 +1,6 @@
 import type { Plugin, PluginContext } from 'hearsay/plugin-api'
 import { evidence } from 'hearsay/plugins'
+import { plural } from 'hearsay-common'
 import {
   type Figure,
   meanOf,
@@ -63,6 +64,7 @@ const PENALTIES: Readonly<Record<Attack, number>> = { conflict: 5, forgery: 10 }
 
 /** The lie rates to test, in addition to the `lieRate` parameter. */
 const LIE_RATES = [0.01, 0.05, 0.1, 0.15, 0.2, 0.3, 0.5, 0.75, 1]
+const LIST = new Intl.ListFormat('en')
 const ATTACKS = { conflict: 'Double spends', forgery: 'Forgeries' } as const
 
 /**
@@ -136,14 +138,14 @@ export const study: Study<Parameter> = {
     },
     {
       id: 'points-in-five-minutes',
-      text: 'An unsourced report claims that attackers were identified in five minutes: the share that the point system finds at this lie rate',
+      text: 'An unsourced report claims that attackers were identified in five minutes. We count the share of the double spenders that the point system quarantines during the attack, which lasts five minutes by default, at the main lie rate',
       measure: 'points-conflict-quarantined-share',
       provenance: 'unsourced',
       band: { min: 0.95 },
     },
     {
       id: 'points-impact',
-      text: 'An unsourced report claims 95% less impact: the share of double spends that the point system does not prevent at this lie rate',
+      text: 'An unsourced report claims that the impact of attacks fell by 95%, so at most 5% of the lies should get through. We count the share of the double spends that get through the point system at the main lie rate',
       measure: 'points-conflict-remaining-share',
       provenance: 'unsourced',
       band: { max: 0.05 },
@@ -288,9 +290,19 @@ function describeRange(attack: Attack, all: readonly Comparison[]): string {
   const matched = runs.filter(({ ours, points }) =>
     points.share === ours.share ? points.meanSeconds <= ours.meanSeconds : points.share > ours.share,
   )
-  const list = (some: Comparison[]): string => some.map(({ lieRate }) => percent(lieRate)).join(', ') || 'none'
+  const list = (some: Comparison[]): string => LIST.format(some.map(({ lieRate }) => percent(lieRate)))
   const others = runs.filter((run) => !matched.includes(run))
-  return `${ATTACKS[attack]}, by lie rate: hearsay did better at ${list(others)}; the point system did as well or better at ${list(matched)}.`
+  const against = `Against ${ATTACKS[attack].toLowerCase()},`
+  if (runs.length === 0) return `${against} there is nothing to compare, because no attacker lied.`
+  if (matched.length === 0) return `${against} hearsay did better at every rate.`
+  if (others.length === 0) return `${against} the point system did as well or better at every rate.`
+  return `${against} hearsay did better at ${list(others)}, and the point system did as well or better at ${list(matched)}.`
+}
+
+/** Says how many attackers a system quarantined, and how soon. */
+function describeQuarantines(attackers: string, { share, medianSeconds }: Comparison['ours']): string {
+  if (share === 0) return `none of the ${attackers}`
+  return `${percent(share)} of the ${attackers} after ${medianSeconds.toFixed(1)} s`
 }
 
 /** Plots a result against the lie rate. Skips a run if no attacker lied in it, or if `valueOf` returns no value. */
@@ -317,7 +329,6 @@ function report(context: Context, observations: readonly Observations[]): StudyR
     points: assess(run.histories, applyPoints(run)),
   }))
   const measurements: Record<string, number> = {}
-  const summary: string[] = []
   for (const { attack, lieRate, quarantinedAt, counts, ours, points } of runs) {
     if (lieRate !== context.parameters.lieRate) continue
     const acceptedShare = counts.acceptedLies / Math.max(1, ours.lies)
@@ -332,16 +343,24 @@ function report(context: Context, observations: readonly Observations[]): StudyR
       [`points-${attack}-quarantine-p50-s`]: points.medianSeconds,
       [`points-${attack}-remaining-share`]: points.remainingShare,
     })
-    const delay = ours.share > 0 ? `, a median of ${ours.medianSeconds.toFixed(1)} s after their first lie` : ''
-    summary.push(
-      `${ATTACKS[attack]}, with ${percent(lieRate)} lies: hearsay quarantined ${percent(ours.share)} of the attackers${delay}, and accepted ${percent(acceptedShare)} of the lies; the point system quarantined ${percent(points.share)}.`,
-      describeRange(attack, runs),
-    )
   }
   const sum = (name: keyof Observations['counts']): number =>
     runs.reduce((total, { counts }) => total + counts[name], 0)
+  const main = runs.filter(({ lieRate }) => lieRate === context.parameters.lieRate)
+  const [conflict, forgery] = main as [Comparison, Comparison]
+  const both = (system: 'ours' | 'points'): string =>
+    `${describeQuarantines('double spenders', conflict[system])}, and ${describeQuarantines('forgers', forgery[system])}`
+  const accepted = (attack: Attack): string => percent(measurements[`${attack}-accepted-share`] ?? 0)
+  const mistakes = sum('honestQuarantines')
+  const rates = [...new Set(runs.map(({ lieRate }) => percent(lieRate)))]
+  const comparison = `We repeated the attacks at ${rates.length} lie rates from ${rates[0]} to ${rates.at(-1)}. A system does better if it quarantines more attackers, or the same number sooner. ${describeRange('conflict', runs)} ${describeRange('forgery', runs)}`
   return {
-    summary: [...summary, `Honest members quarantined each other ${sum('honestQuarantines')} times.`],
+    summary: [
+      `At the main lie rate of ${percent(conflict.lieRate)}, hearsay quarantined ${both('ours')}. The point system quarantined ${both('points')}. Times are medians, counted from an attacker’s first lie. ${mistakes === 0 ? 'No honest member was quarantined by another.' : `Honest members wrongly quarantined each other ${plural(mistakes, 'time')}.`}`,
+      `With hearsay, honest members accepted ${accepted('conflict')} of the double spends and ${accepted('forgery')} of the forgeries. A first double spend gets through because each of its payments looks valid alone. The point system let ${percent(conflict.points.remainingShare)} of the double spends through.`,
+      ...(rates.length > 1 ? [comparison] : []),
+      'hearsay treats the two lies differently. Two conflicting payments with the attacker’s signature are a proof that every member can check, so one double spend is enough. A forgery is only rejected as invalid, and hearsay waits for at least eight rejected messages before a quarantine. The point system can act after five forgeries in a row, so it can be faster against an attacker that forges often.',
+    ],
     measurements: {
       ...measurements,
       'honest-quarantines': sum('honestQuarantines'),

@@ -1,3 +1,4 @@
+import { formatRough } from '../../experiments/explain.ts'
 import { loadRegions } from '../regions.ts'
 import { quantile, type Study, type StudyContext, type StudyResult } from '../study.ts'
 import { claims } from './claims.ts'
@@ -8,6 +9,7 @@ type Parameter = OutageParameter | 'layerNodes' | 'watched'
 
 const INTERVALS_MS = [1000, 500, 250]
 const CLAIMED_SECONDS = 10
+const LIST = new Intl.ListFormat('en')
 /**
  * The maximum cluster size for measuring traffic. Larger clusters cost too much, because their endpoint tables need
  * nodes² entries.
@@ -44,7 +46,7 @@ export const study: Study<Parameter> = {
 
 async function run(context: StudyContext<Parameter>): Promise<StudyResult> {
   const { parameters, seed, checkpoint, progress } = context
-  const { nodes, layerNodes, watched, outageHours, backlog } = parameters
+  const { layerNodes, watched } = parameters
   const { names, latencyMs } = loadRegions(context.data, 3)
   const layers = (size: number): LayerSetup => {
     const zones = Array.from({ length: size }, (_, i) => regionOf(i, size))
@@ -64,7 +66,6 @@ async function run(context: StudyContext<Parameter>): Promise<StudyResult> {
     byThreshold.map(({ phi, seconds, ofLiveNodes }) => ({
       phi,
       periodMs: INTERVALS_MS[i] as number,
-      first: quantile(seconds, 0),
       p99: quantile(seconds, 0.99),
       falsePerNodeHour: (ofLiveNodes / pairHours) * (layerNodes - 1),
     })),
@@ -89,10 +90,27 @@ async function run(context: StudyContext<Parameter>): Promise<StudyResult> {
     'repair-s': outage.repairSeconds,
     ...Object.fromEntries(LEVEL_NAMES.map((level) => [`lost-${level}-writes`, count(outage.lost, level)])),
   }
-  const describe = ({ periodMs, phi, p99, first, falsePerNodeHour }: Setting): string =>
-    `${periodMs} ms with phi ${phi} (${p99.toFixed(1)} s, ${Math.round(falsePerNodeHour)} false convictions per node-hour, ` +
-    `first conviction ${first.toFixed(1)} s after the crash)`
-  const losses = LEVEL_NAMES.map((l) => `${count(outage.lost, l)} of ${count(acknowledged, l)} at level ${l}`)
+  const describe = ({ periodMs, phi, p99, falsePerNodeHour }: Setting): string => {
+    const cost =
+      falsePerNodeHour === 0
+        ? 'and we saw no false alarm'
+        : `but each node raises about ${formatRough(falsePerNodeHour)} false alarms per hour${falsePerNodeHour > 3600 ? ', which makes that setting useless' : ''}`
+    return `Gossip every ${periodMs} ms with threshold ${phi} takes ${p99.toFixed(1)} s, ${cost}.`
+  }
+  const faster =
+    inTime.length === 0
+      ? `No setting that we tried detects a crash within ${CLAIMED_SECONDS} s.`
+      : `For each gossip interval, we looked for the highest threshold that detects a crash within ${CLAIMED_SECONDS} s. ${inTime.map(describe).join(' ')}`
+  const safe = LEVEL_NAMES.filter((level) => count(outage.lost, level) === 0).map((level) => `"${level}"`)
+  const survival =
+    safe.length === 0
+      ? 'Every level lost acknowledged writes with the region.'
+      : `All acknowledged writes survived the loss of the region ${safe.length === LEVEL_NAMES.length ? 'at every level' : `only at ${LIST.format(safe)}`}.`
+  const losses = LEVEL_NAMES.map((l) => `${count(outage.lost, l)} of ${count(acknowledged, l)} at "${l}"`)
+  const cause =
+    outage.lost.length > 0
+      ? ' While the region was cut off, it still acknowledged the writes that its own replicas could confirm, and no copy of them ever left it.'
+      : ''
   const curves = (value: (setting: Setting) => number): StudyResult['figures'][number]['series'] =>
     INTERVALS_MS.map((ms) => ({
       label: `gossip every ${ms} ms`,
@@ -101,11 +119,9 @@ async function run(context: StudyContext<Parameter>): Promise<StudyResult> {
   const claimed = { label: 'unsourced claim', points: [1, 8].map((x) => ({ x, value: CLAIMED_SECONDS })) }
   return {
     summary: [
-      `With Cassandra's defaults, 99% of ${layerNodes} nodes convict a crashed node within ${defaults.p99.toFixed(1)} s.`,
-      `The highest thresholds that convict within ${CLAIMED_SECONDS} s are, by gossip interval: ${inTime.map(describe).join('; ') || 'none'}.`,
-      `Among ${nodes} whole nodes, the loss of a region was reported by phi accrual within ${outage.detectionSeconds.phi.toFixed(1)} s, and by SWIM within ${outage.detectionSeconds.swim.toFixed(1)} s.`,
-      `Of the acknowledged writes, the outage lost ${losses.join(', ')}.`,
-      `The region had missed ${backlog} rows${context.isReal ? '' : ` in ${outageHours} hours`}, and all replicas were equal ${outage.repairSeconds.toFixed(1)} s after its restart.`,
+      `With Cassandra’s defaults (gossip every 1000 ms, threshold ${defaults.phi}), 99% of ${layerNodes} nodes learn of a crash within ${defaults.p99.toFixed(1)} s. ${survival}`,
+      faster,
+      `Of the acknowledged writes, the outage lost ${LIST.format(losses)}.${cause}`,
     ],
     measurements,
     figures: [

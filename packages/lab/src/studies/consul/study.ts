@@ -1,3 +1,4 @@
+import { plural } from 'hearsay-common'
 import { loadRegions } from '../regions.ts'
 import { maxOf, minOf, quantile, type Study, type StudyClaim } from '../study.ts'
 import { type LanParameter, runLan, runLargePool } from './lan.ts'
@@ -8,7 +9,7 @@ const UNSOURCED = 'An unsourced report claims'
 const claims: readonly StudyClaim[] = [
   {
     id: 'all-changes-arrive',
-    text: 'Every registration, failure, recovery and failover reaches every load balancer that is still running',
+    text: 'Every running load balancer learns of every new, failed or recovered instance, and stops using a failed datacenter',
     measure: 'missed-observations',
     provenance: 'guarantee',
     band: { max: 0 },
@@ -22,15 +23,35 @@ const claims: readonly StudyClaim[] = [
   },
   unsourced('visible', 'that a service is visible in its whole cluster within 3 s', 'visible-max-s', 3),
   unsourced('service-removed', 'that a failed service is removed within 10 s', 'service-removed-max-s', 10),
-  unsourced('host-removed', 'a removal within 15 s; here, of a silent host', 'host-removed-median-s', 15),
+  unsourced(
+    'host-removed',
+    'that a failed service is removed within 15 s. We take the median for machines that become unreachable',
+    'host-removed-median-s',
+    15,
+  ),
   {
-    ...unsourced('pool-removed', 'a removal within 15 s; here, in the large pool', 'pool-removed-max-s', 15),
+    ...unsourced(
+      'pool-removed',
+      'that a failed service is removed within 15 s. We take the longest time for an unreachable machine in the large cluster',
+      'pool-removed-max-s',
+      15,
+    ),
     needs: 'simulation',
   },
-  unsourced('recovered', 'that a false positive is corrected within 30 s', 'recovered-median-s', 30),
+  unsourced(
+    'recovered',
+    'that a machine that was wrongly removed is listed again within 30 s',
+    'recovered-median-s',
+    30,
+  ),
   unsourced('global', 'that a change reaches all datacenters within 30 s', 'global-max-s', 30),
   unsourced('outage', 'that discovery still works in 30 s when 30 % of the clusters fail', 'failover-s', 30),
-  unsourced('remote-lookup', 'a remote lookup in 200 ms; here, in the nearest datacenter', 'lookup-min-ms', 200),
+  unsourced(
+    'remote-lookup',
+    'that a lookup in another datacenter takes 200 ms. We time the lookup in the nearest one',
+    'lookup-min-ms',
+    200,
+  ),
   {
     id: 'local-lookups',
     text: 'No local lookup fails while other datacenters are down',
@@ -60,7 +81,8 @@ function count(value: number, min: number, max: number, description: string) {
 export const study: Study<LanParameter | WanParameter> = {
   name: 'consul',
   title: 'Service discovery with LAN and WAN pools',
-  question: 'Is a service visible in 3 s, removed in 15 s, and known in other datacenters in 30 s?',
+  question:
+    'Is a new service visible within 3 s, a failed one removed within 15 s, and a change known in other datacenters within 30 s?',
   seconds: 12,
   parameters: {
     nodes: count(60, 3, 5000, 'The members of the large datacenter'),
@@ -99,7 +121,7 @@ export const study: Study<LanParameter | WanParameter> = {
     ),
 
   async run(context) {
-    const { nodes, poolNodes, datacenters, loss } = context.parameters
+    const { nodes, poolNodes, datacenters, loss, checkIntervalMs } = context.parameters
     const regions = loadRegions(context.data, datacenters)
     const regionOf = new Map(regions.names.map((region) => [region.replace('.', '-'), region]))
     const regionLatencyMs = (from: string, to: string): number =>
@@ -127,12 +149,18 @@ export const study: Study<LanParameter | WanParameter> = {
     ] as const
     const range = (seconds: number[]): string =>
       `${Math.min(...seconds).toFixed(1)} to ${Math.max(...seconds).toFixed(1)} s`
+    const removed = Math.max(serviceRemoved.value, ...lan.hostRemoved, ...(pool ?? []))
+    const goals = [visible.value <= 3, removed <= 15, global.value <= 30]
+    const reached = goals.filter(Boolean).length
+    const answer =
+      reached === goals.length ? 'Yes, all three goals are met.' : `No, the run meets ${reached} of the three goals.`
+    const local = wan.localFailures === 0 ? 'never failed' : `failed ${plural(wan.localFailures, 'time')}`
     return {
       summary: [
-        `Among ${nodes} members, a new instance was in every load balancer after at most ${(1000 * visible.value).toFixed(0)} ms. The baseline reached ${lan.sketch.seen} members, and ${lan.sketch.stale} of them kept the instance after its host had failed.`,
-        `An instance that failed its checks was removed everywhere after ${range(lan.serviceRemoved)}, and one on a silent host after ${range(lan.hostRemoved)}${pool ? ` (${range(pool)} among ${poolNodes} members)` : ''}.`,
-        `A change reached all of ${datacenters} datacenters within ${global.value.toFixed(2)} s.`,
-        `When ${wan.failed} datacenters lost power, ${wan.affected} clients were using one of them, and kept doing so for up to ${wan.failover.toFixed(1)} s. ${wan.localFailures} local lookups failed.`,
+        `${answer} A new instance was visible to all ${nodes} members within ${(1000 * visible.value).toFixed(0)} ms, a failed one was removed within ${removed.toFixed(1)} s, and a change reached all ${datacenters} datacenters within ${global.value.toFixed(2)} s.`,
+        `A new instance does not wait for gossip rounds. Each member forwards the news at once to several others, and a hop within a datacenter takes about a millisecond. The baseline reached ${lan.sketch.seen} of the ${nodes} members, including the sender, and ${lan.sketch.stale} of them still listed the instance after its machine had become unreachable.`,
+        `A removal must wait until the failure is detected. An instance counts as failed after three failed health checks, which run every ${checkIntervalMs / 1000} s. Its removal took ${range(lan.serviceRemoved)}. If a whole machine stops answering, the other members must notice its silence. That took ${range(lan.hostRemoved)}${pool ? `, and ${range(pool)} in a large cluster of ${poolNodes} members` : ''}.`,
+        `Finally, we cut the power of ${plural(wan.failed, 'datacenter')}, on which ${plural(wan.affected, 'client')} in other datacenters depended. Those clients kept choosing dead instances for up to ${wan.failover.toFixed(1)} s. Meanwhile, lookups of a service in a client’s own datacenter ${local}.`,
       ],
       measurements: {
         observations: lan.observations.seen + wan.observations.seen,

@@ -12,7 +12,7 @@ const AREAS = [0, 1, 2, 3, 4, 5, 6, 7]
 const claims: readonly StudyClaim[] = [
   {
     id: 'alerts-equal-ground-truth',
-    text: 'Exactly the exposed people are alerted, each at the first moment that the contacts allow.',
+    text: 'Only exposed people are alerted, each as soon as the keys can reach their phone.',
     measure: 'wrong-alerts',
     provenance: 'guarantee',
     band: { max: 0 },
@@ -26,7 +26,7 @@ const claims: readonly StudyClaim[] = [
   },
   {
     id: 'healthy-unlinkable',
-    text: 'An eavesdropper with all diagnosis keys links no beacons of an undiagnosed person across 15 minutes.',
+    text: 'Even with all published keys, an eavesdropper cannot follow an undiagnosed person for more than 15 minutes.',
     measure: 'linked-healthy-beacons',
     provenance: 'guarantee',
     band: { max: 0 },
@@ -40,7 +40,7 @@ const claims: readonly StudyClaim[] = [
   },
   {
     id: 'alerts-within-hours',
-    text: 'An unsourced report claims that contacts are alerted within 4 hours: here, 90% of them.',
+    text: 'An unsourced report claims that contacts are alerted within 4 hours. We accept that if at least 90% of the exposed people are alerted at most 4 hours later than with a server.',
     measure: 'alerted-in-4-h-share',
     provenance: 'unsourced',
     band: { min: 0.9 },
@@ -59,7 +59,7 @@ const claims: readonly StudyClaim[] = [
 export const study: Study<Parameter> = {
   name: 'contact-tracing',
   title: 'Exposure notification without internet',
-  question: 'Are the right people alerted if keys spread only between phones, how soon, and what can be linked?',
+  question: 'Can phones alert the right people without a server, how soon, and can an eavesdropper follow anyone?',
   seconds: 10,
   parameters: {
     nodes: { default: 30, min: 4, max: 2000, integer: true, description: 'Phones that are whole nodes' },
@@ -113,14 +113,16 @@ export const study: Study<Parameter> = {
       'area-error-people': counts.reduce((sum, count) => sum + Math.abs(release(count) - count), 0) / counts.length,
     }
     const percent = (share: number): string => `${(100 * share).toFixed(1)}%`
+    const delay = `The median alert came ${m['alert-median-h'].toFixed(1)} h later than a server would have delivered it, and ${percent(m['alerted-in-4-h-share'])} of the exposed people were alerted at most 4 h late.`
     const points = Array.from({ length: 25 }, (_, i) => ({ x: 3 * i, value: 100 * shareWithin(3 * i) }))
     const labels = { xLabel: 'hours after a server would have alerted them', yLabel: 'exposed people alerted (%)' }
     return {
       summary: [
-        `${exposed.size} of ${outbreak.people} people were exposed in ${outbreak.contacts.length} contacts, and ${m['wrong-alerts']} alerts differ from the ground truth.`,
-        `Without internet, ${percent(m['alerted-offline-share'])} of them were alerted, a median of ${m['alert-median-h'].toFixed(1)} h later than with a server, and ${percent(m['alerted-in-4-h-share'])} within 4 h.`,
-        `An eavesdropper links ${percent(m['linked-share'])} of our beacons, for up to ${m['longest-track-h'].toFixed(0)} h, and ${percent(m['sketch-linked-share'])} of the baseline's, for up to ${m['sketch-longest-track-h'].toFixed(0)} h.`,
-        `Area counts with ε = ${epsilon} are off by ${m['area-error-people'].toFixed(1)} people on average; repeated releases show ε = ${m['observed-epsilon'].toFixed(2)}.`,
+        `Without a server, the phones alerted ${offline.length} of the ${exposed.size} exposed people (${percent(m['alerted-offline-share'])}), in a population of ${outbreak.people}. ${offline.length > 0 ? delay : ''}`.trim(),
+        m['wrong-alerts'] === 0
+          ? `No one was alerted by mistake.${offline.length < exposed.size ? ' The missing alerts are not errors of the app: no chain of meetings carried the keys to those phones before the run ended.' : ''}`
+          : `For ${m['wrong-alerts']} people, the alert was false, missing or mistimed, compared with what their meetings allow.`,
+        `With our design, the eavesdropper could attribute ${percent(m['linked-share'])} of the beacons to a person that it followed for more than 15 minutes, and it followed one person for up to ${m['longest-track-h'].toFixed(0)} h. ${m['linked-healthy-beacons'] === 0 ? 'It could follow only patients, because their keys are published.' : 'It could even follow people who were never diagnosed.'} With the baseline, it can compute every user’s beacons itself. It attributed ${percent(m['sketch-linked-share'])} of them, and followed one person for up to ${m['sketch-longest-track-h'].toFixed(0)} h.`,
       ],
       measurements: m,
       figures: [{ title: 'Alerts without internet', ...labels, series: [{ label: 'from phone to phone', points }] }],

@@ -1,3 +1,4 @@
+import { plural } from 'hearsay-common'
 import { claim } from '../claim.ts'
 import { loadRegions } from '../regions.ts'
 import { StudyOptionError } from '../run-study.ts'
@@ -44,13 +45,23 @@ export const study: Study<Parameter> = {
     claim('guarantee', 'missing-proofs', { max: 0 }, 'Every double vote yields a proof that reaches every honest node'),
     claim('guarantee', 'double-votes', { min: 1 }, 'Validators voted twice'),
     claim('guarantee', 'wrongly-slashed', { max: 0 }, 'No node accepts a proof against an honest validator'),
-    claim('guarantee', 'diverged-nodes', { max: 0 }, 'All honest nodes, including the late one, reach the same state'),
+    claim(
+      'guarantee',
+      'diverged-nodes',
+      { max: 0 },
+      'All honest nodes end with the same state, even a node that joins late',
+    ),
     timed('pilot', 'proof-max-s', { max: 4 }, 'Gossip delivers every proof within a third of a slot'),
     timed('pilot', 'header-first-copies', { min: 0.9, max: 1.5 }, 'With headers first, a node downloads a block once'),
     timed('pilot', 'attackers-penalized', { min: 8 }, 'Nodes give a negative score to peers that withhold blocks'),
     timed('unsourced', 'header-first-p95-s', { max: 3 }, 'that 95% of nodes receive a block within 3 s'),
     {
-      ...timed('unsourced', 'fork-rate-reduction', { min: 7.5 }, 'that faster relay cut the fork rate from 15% to 2%'),
+      ...timed(
+        'unsourced',
+        'fork-rate-reduction',
+        { min: 7.5 },
+        'that faster relay cut the fork rate from 15% to 2%, which is a factor of 7.5. We divide the baseline’s fork rate by that of header-first',
+      ),
       unit: '×',
     },
     timed(
@@ -59,7 +70,7 @@ export const study: Study<Parameter> = {
       { min: 0.5, max: 0.7 },
       'that sending headers first saves 60% of the bytes',
     ),
-    timed('unsourced', 'votes-in-4-s-share', { min: 0.998 }, 'that 99.8% of attestations arrive within 4 s'),
+    timed('unsourced', 'votes-in-4-s-share', { min: 0.998 }, 'that 99.8% of the votes arrive within 4 s'),
   ],
   memoryBytes: ({ nodes, attackers, slots, blockKiB, votes, subnets }) =>
     1e8 +
@@ -82,9 +93,14 @@ export const study: Study<Parameter> = {
     const proofSeconds = (quantile(proofDelays, 1) || 0) / 1000
     const m: Record<string, number> = { ...counts, 'votes-in-4-s-share': inTime, 'proof-max-s': proofSeconds }
     if (catchUpMs !== undefined) m['catch-up-s'] = catchUpMs / 1000
+    const slowestVote = ((quantile(voteDelays, 1) || 0) / 1000).toFixed(2)
+    const doubleVotes = plural(counts['double-votes'], 'double vote')
+    const proofs =
+      counts['missing-proofs'] === 0
+        ? `Every double vote yielded a proof that reached all nodes. The run had ${doubleVotes}, and the slowest proof took ${proofSeconds.toFixed(1)} s.`
+        : `Not every proof reached all nodes. The run had ${doubleVotes}, and a node lacked a proof in ${plural(counts['missing-proofs'], 'case')}.`
     const summary = [
-      `${percent(inTime)} of the votes reached their subnet within 4 s, and the late node ${catchUpMs === undefined ? 'did not catch up' : `caught up in ${(catchUpMs / 1000).toFixed(1)} s`}.`,
-      `The proofs of ${counts['double-votes']} double votes spread within ${proofSeconds.toFixed(1)} s, and ${counts['missing-proofs']} were missing on a node at the end.`,
+      `${percent(inTime)} of the votes reached their subnet within 4 s, and the slowest took ${slowestVote} s. ${proofs}`,
     ]
     const { clean, attacked, defended } = phases
     if (!(sketch && whole && clean && attacked && defended)) return { summary, measurements: m, figures: [] }
@@ -95,10 +111,16 @@ export const study: Study<Parameter> = {
       const copies = blocks.bytes / 1024 / blockKiB
       Object.assign(m, { [`${name}-p95-s`]: p95, [`${name}-fork-rate`]: forks, [`${name}-copies`]: copies })
       m[`${name}-missed-blocks`] = nodes * blocks.delays.length - blocks.delays.flat().length
-      summary.push(
-        `With the ${name === 'sketch' ? 'baseline' : name} design, a block reaches 95% of the nodes in ${p95.toFixed(2)} s, with ${percent(forks)} forks and ${copies.toFixed(1)} copies per node.`,
-      )
     }
+    const compare = (format: (blocks: Propagation) => string): string =>
+      `${format(clean)} with header-first, ${format(whole)} with gossipsub, and ${format(sketch)} with the baseline`
+    summary.unshift(
+      `A block reaches 95% of the ${nodes} nodes in ${compare(({ delays }) => `${p95Mean(delays).toFixed(2)} s`)}.`,
+    )
+    summary.push(
+      `For each block, a node’s traffic in copies of that block is ${compare(({ bytes }) => (bytes / 1024 / blockKiB).toFixed(1))}. Header-first needs an extra round trip at each hop, but nodes spend no time uploading duplicates. In this run, it is ${p95Mean(clean.delays) < p95Mean(whole.delays) ? 'faster' : 'no faster'} than gossipsub.`,
+      `Slow blocks matter most in a blockchain with miners, as Ethereum was before it had validators. If a miner finds a block before the previous one has reached it, the chain splits (a fork). From the measured delays and a block every ${BLOCK_INTERVAL_MS / 1000} s, we estimate that the share of blocks that fork would be ${compare((blocks) => percent(forkRate(blocks)))}.`,
+    )
     m['fork-rate-reduction'] = forkRate(sketch) / forkRate(clean)
     m['bytes-saved-share'] = 1 - clean.bytes / sketch.bytes
     m['attacked-mean-s'] = mean(attacked.delays.flat()) / 1000
