@@ -5,7 +5,6 @@ import { printStudy } from '../cli/studies/print-study.ts'
 import { evaluateClaims } from '../experiments/evaluate-claims.ts'
 import { studies } from './index.ts'
 import { INTRODUCTIONS, type Introduction } from './introductions.ts'
-import { compareMethods } from './lightning/study.ts'
 import { runStudy, type StudyRun } from './run-study.ts'
 import type { Study } from './study.ts'
 
@@ -47,15 +46,5 @@ describe('the output of a study', () => {
     const differing = printed(study, contradict(study, run, 'unsourced'))
     expect(differing).toMatch(/reproduces 0 of.*An unsourced report claims.*We measured/)
     for (const reason of Object.values(differences)) expect(differing).toContain(reason)
-  })
-
-  it.each([
-    [1, 1, /^Yes/],
-    [1, 3, /^Only in speed/],
-    [3, 1, /^Only in traffic/],
-    [3, 3, /^No/],
-  ])('says whether reconciliation in %d s and %d bytes beats flooding', (seconds, bytes, answer) => {
-    const flooding = { 'staggered-mean-s': 2, 'staggered-bytes': 2 }
-    expect(compareMethods({ ...flooding, 'reconciled-mean-s': seconds, 'reconciled-bytes': bytes })).toMatch(answer)
   })
 })

@@ -39,22 +39,22 @@ export const INTRODUCTIONS: Readonly<Record<string, Introduction>> = {
   },
   'swim-at-scale': {
     system:
-      'SWIM detects failures in a large cluster: each node probes one peer at a time, and a suspected peer is declared dead unless it answers in time.',
+      'SWIM is a protocol that finds crashed nodes in a large cluster. Each node regularly pings (probes) one other node. A node that does not answer becomes a suspect, and is declared dead if it stays silent for a waiting time, the suspicion timeout.',
     setup:
-      'We compare seven settings. "sketch" is plain SWIM with a suspicion timeout of 5 s. The "yaml" settings probe every 500 ms, and wait for three probe periods, for 60 s, or for a time that scales with the cluster. "memberlist" follows HashiCorp’s library, "default" is hearsay without options, and "plan" comes from hearsay-lab plan.',
+      'A live node can be silent too, for example while it pauses for garbage collection. So a short timeout finds crashes sooner, but risks declaring live nodes dead. We compare seven settings. Six are fixed. The seventh comes from hearsay’s planner, a tool that is given a target for the detection time and the pause to tolerate, and simulates candidate settings to find one that fits.',
     plot: 'Mean time to detect a crash (s)',
     rows: [
-      ['sketch', 'sketch-detection-mean-s'],
-      ['yaml-3-periods', 'yaml-3-periods-detection-mean-s'],
-      ['yaml-60-s', 'yaml-60-s-detection-mean-s'],
-      ['yaml-scaled', 'yaml-scaled-detection-mean-s'],
+      ['plain SWIM', 'sketch-detection-mean-s'],
+      ['short timeout', 'yaml-3-periods-detection-mean-s'],
+      ['long timeout', 'yaml-60-s-detection-mean-s'],
+      ['scaled timeout', 'yaml-scaled-detection-mean-s'],
       ['memberlist', 'memberlist-detection-mean-s'],
-      ['default', 'default-detection-mean-s'],
-      ['plan', 'plan-detection-mean-s'],
+      ['defaults', 'default-detection-mean-s'],
+      ['planned', 'plan-detection-mean-s'],
     ],
     differences: {
       'yaml-3-periods-false-deaths':
-        'That is the number of live nodes declared dead. A node that pauses for a few seconds cannot answer within three periods.',
+        'A node that pauses for a few seconds cannot answer before so short a timeout ends.',
     },
   },
   consul: {
@@ -96,9 +96,9 @@ export const INTRODUCTIONS: Readonly<Record<string, Introduction>> = {
   },
   lightning: {
     system:
-      'In the Lightning payment network, a payer computes a route from its own copy of the channel graph, which gossip keeps current.',
+      'In the Lightning payment network, a payment travels along a route of channels, which are links between two nodes. The payer picks the route from its own map of all channels, which gossip keeps up to date. A route fails if the payer has not yet heard that one of its channels was disabled or raised its fee.',
     setup:
-      'With staggered flooding, a node collects updates and forwards them every 60 s. With reconciliation, two peers compare their sets of updates and send only the difference.',
+      'We compare two ways to spread such updates. With flooding, a node collects updates and forwards them to all its peers at a fixed interval. Lightning uses 60 s, and we also try 5 s. With reconciliation, two peers regularly compare their sets of updates, and send only what the other lacks.',
     plot: 'Mean delay of a channel update (s)',
     rows: [
       ['flooding every 60 s', 'staggered-mean-s'],
@@ -107,18 +107,18 @@ export const INTRODUCTIONS: Readonly<Record<string, Introduction>> = {
     ],
     differences: {
       'staggered-p95-s':
-        'Staggered flooding holds an update for up to 60 s at each hop, and most paths have several hops.',
+        'Each node holds an update for up to 60 s before it forwards it, and most updates pass through several nodes.',
     },
   },
   'object-repair': {
     system:
-      'An S3-like object store keeps a copy of a bucket in each region, and repairs the copies in the background.',
+      'An S3-like object store keeps a copy of a bucket (a collection of files, called objects) in each region, and repairs the copies in the background. We lose, corrupt, delete and overwrite objects in single regions, and write some objects in two regions at once.',
     setup:
-      'Our design uses version vectors, checksums and records of deletions (tombstones). The baseline compares listings, and copies the object with the latest timestamp. That rule brings deleted objects back, misses corrupt content, and trusts skewed clocks.',
+      'Our design gives each object a version vector, which counts the writes of each region, and so shows without a clock which version is newer or whether two writes were concurrent. Checksums reveal corruption, and deletions are recorded. Two regions compare short summaries of their buckets to find the objects that differ. In the baseline, regions exchange a full listing of their objects, and copy the version with the latest timestamp.',
     plot: 'Wrong copies after the repair',
     rows: [
-      ['hearsay', 'wrong-objects'],
-      ['latest timestamp wins', 'sketch-wrong-objects'],
+      ['our design', 'wrong-objects'],
+      ['baseline', 'sketch-wrong-objects'],
     ],
     differences: {
       'saved-share': 'Each differing object adds bytes to a comparison, so the saving shrinks as more objects differ.',
@@ -126,9 +126,9 @@ export const INTRODUCTIONS: Readonly<Record<string, Introduction>> = {
   },
   'ride-matching': {
     system:
-      'An Uber-like service divides a city into cells, assigns the cells to servers with a hash ring, and matches each ride with a nearby driver.',
+      'An Uber-like service divides the map of a city into cells. Each cell belongs to one server, its owner, which tracks the drivers in that cell. To match a ride, the service searches for the drivers nearest to the pickup, and assigns one of them.',
     setup:
-      'Our design splits and moves busy cells. The baseline has fixed cells, and searches only the cell of the pickup. We check each search against a scan of all drivers (brute force).',
+      'Our design searches neighboring cells too, splits busy cells into smaller ones, and moves cells to less busy servers. The baseline never changes its cells, and searches only the cell of the pickup. A search is correct if it gives the same result as a scan of the entire city. At the end, we cut the network between two halves of the servers (a partition).',
     plot: 'Drivers assigned twice',
     rows: [
       ['connected cluster', 'double-assignments'],
@@ -137,7 +137,8 @@ export const INTRODUCTIONS: Readonly<Record<string, Introduction>> = {
     differences: {
       'matched-in-2-s-share':
         'A match fails if no free driver is near the pickup, so the share depends on the supply of drivers that we assume.',
-      'routing-accuracy': 'Servers briefly disagree about the owner of a cell while the ring changes.',
+      'routing-accuracy':
+        'Servers briefly disagree about the owner of a cell while servers join or leave, or cells move.',
     },
   },
   ethereum: {
@@ -160,31 +161,31 @@ export const INTRODUCTIONS: Readonly<Record<string, Introduction>> = {
   },
   messaging: {
     system:
-      'A WhatsApp-like chat service stores messages on edge servers for phones that are often offline, during a festival’s peak in traffic.',
+      'A WhatsApp-like chat service faces a festival’s peak in traffic. Its phones often lose coverage, so a phone can be switched on and still be offline. Some phones stay switched off.',
     setup:
-      'Servers gossip their spare capacity, so that a busy server can forward work. The baseline has no storage and no message ids: two servers try five times each, and then ask their neighbors.',
-    plot: 'What happens to messages (%)',
+      'In our design, a message is accepted once two servers have stored it. They keep it until the recipient’s phone fetches it or it expires, and each message has an id. A busy server can forward a new message to another server, and the servers gossip their spare capacity to guide that choice. The baseline has no storage and no ids: the sender’s server and the recipient’s server each try to deliver five times, and then ask neighboring servers to try.',
+    plot: 'Time within which 90% of the messages are accepted (ms)',
     rows: [
-      ['hearsay: first attempt works', 'first-attempt-share'],
-      ['hearsay: arrives in 2 s', 'within-2-s-share'],
-      ['baseline: lost', 'sketch-lost-share'],
-      ['baseline: duplicated', 'sketch-duplicated-share'],
+      ['no forwarding', 'home-acceptance-p90-ms'],
+      ['to a random server', 'random-acceptance-p90-ms'],
+      ['by gossiped capacity', 'gossip-acceptance-p90-ms'],
     ],
     differences: {
       'first-attempt-share':
-        'The model treats 4G coverage as the share of time that a phone is online, so many first attempts find the phone offline.',
-      'within-2-s-share': 'A message must wait for a busy server, and then until its recipient has coverage again.',
+        'The model’s rural phones have coverage only part of the time, so many first attempts find the phone offline.',
+      'within-2-s-share':
+        'A message waits until its sender has coverage, then for a busy server, and then until its recipient has coverage.',
     },
   },
   'regional-content': {
     system:
-      'A ShareChat-like network spreads posts between servers in India’s states, and prefers servers that share a post’s language.',
+      'A ShareChat-like network spreads posts between servers in India’s states, and each server serves one language. A regional post is meant for the servers of its language, and a national post for all servers. A state that receives no national post at all is called starved.',
     setup:
-      'Uniform gossip ignores the language. Our design keeps a share of such uniform calls, so that no state is cut off (starved) from national items.',
-    plot: 'Copies of a regional item (% of all servers)',
+      'A server spreads a post by offering it to other servers. With uniform gossip, it picks them at random. With "preference only", it mostly picks servers of its own language, but still forwards every post. Our design, gossip by language, has the same preference, and also does not forward regional posts in other languages. A share of its offers ignores the language, so that national posts can cross between languages.',
+    plot: 'Servers that get a copy of a regional post (%)',
     rows: [
       ['uniform gossip', 'uniform-copies-percent'],
-      ['weights alone', 'weights-only-copies-percent'],
+      ['preference only', 'weights-only-copies-percent'],
       ['gossip by language', 'weighted-copies-percent'],
     ],
     differences: {
@@ -194,13 +195,13 @@ export const INTRODUCTIONS: Readonly<Record<string, Introduction>> = {
   },
   'live-streaming': {
     system:
-      'Viewers of a Hotstar-like live stream share a mobile cell, and each must choose a video quality that plays without stalling (rebuffering).',
+      'Viewers of a Hotstar-like live stream share the capacity of a mobile cell. Each viewer must choose a video quality, and with it a bitrate. If the bitrate exceeds the viewer’s download speed (throughput), the video stalls.',
     setup:
-      'With our rule, gossiped reports of throughput can only lower a viewer’s quality. The baseline plays the highest quality that the mean of the reports allows.',
-    plot: 'Time spent rebuffering (%)',
+      'We compare three rules. A viewer that decides alone uses only its own throughput and buffer. A viewer that gossips makes the same choice, but steps down one quality level if the other viewers in its cell report too low a throughput. In the baseline, a viewer plays the highest quality that the mean of those reports allows.',
+    plot: 'Time spent stalled (%)',
     rows: [
       ['gossip', 'gossip-rebuffering-percent'],
-      ['deciding alone', 'alone-90-rebuffering-percent'],
+      ['alone, least cautious', 'alone-90-rebuffering-percent'],
       ['baseline', 'sketch-rebuffering-percent'],
       ['lowest quality', 'lowest-rebuffering-percent'],
     ],
@@ -209,22 +210,22 @@ export const INTRODUCTIONS: Readonly<Record<string, Introduction>> = {
       'gossip-rebuffering-percent':
         'Reports from other viewers cannot prevent a stall when a viewer’s own signal drops.',
       'bitrate-saved-percent':
-        'Our rule lowers the quality by one level at most, and every viewer still downloads its own stream.',
+        'Gossip lowers the quality by one level at most, and every viewer still downloads its own stream.',
     },
   },
   'flash-sale': {
     system:
-      'In a Flipkart-like flash sale, several servers (shops) must open at the same moment, and sell a fixed stock without selling any unit twice.',
+      'In a Flipkart-like flash sale, several servers (shops) must open at the same moment, although their clocks disagree. Together they must sell a fixed stock, and never sell more units than exist (oversell).',
     setup:
-      'Our shops agree on a cluster time, and pass unsold stock to each other. The baseline gives each shop a fixed quota, and a countdown that the shop polls every 100 ms.',
+      'The stock is first divided by a forecast of each shop’s demand. Our shops estimate the differences between their clocks to get a common cluster time, and pass unsold stock to shops that run out. In the baseline, each shop keeps its share as a fixed quota. It is told how much time remains until the start, and checks that countdown every 100 ms.',
     plot: 'Shops that open within 100 ms of the announced time (%)',
     rows: [
       ['cluster time', 'on-time-share'],
       ['baseline countdown', 'sketch-on-time-share'],
-      ['own wall clock', 'wall-clock-on-time-share'],
+      ['own clock', 'wall-clock-on-time-share'],
     ],
     differences: {
-      'sketch-on-time-share': 'The countdown ignores the network delay, and polling adds up to 100 ms.',
+      'sketch-on-time-share': 'The countdown ignores the network delay, and a shop notices its end up to 100 ms late.',
     },
   },
   'contact-tracing': {
@@ -244,12 +245,12 @@ export const INTRODUCTIONS: Readonly<Record<string, Introduction>> = {
   },
   'multi-region': {
     system:
-      'Servers in several regions cache the rows of one database, and gossip tells them when a write has made a row stale.',
+      'Servers in several regions cache the rows of one database. When a row changes, every server must be told, or it keeps answering reads with the old (stale) row.',
     setup:
-      'We compare hearsay’s cache(), a replicated store and a topic. The baseline sends the key to three random servers, and each forwards it to three more with a probability of 0.7.',
-    plot: 'Servers that know of a write after 200 ms (%)',
+      'We compare four designs. The first is hearsay’s cache, which sends each region one notice to drop the row (an invalidation), and passes it on inside the region. The second is a replicated store, which sends the new row itself to every server. The third is a topic, a publish/subscribe channel that carries the invalidation to every server without regard to regions. The fourth is the baseline: the writer sends the invalidation to three random servers, and each receiver has a 70% chance of forwarding it to three more.',
+    plot: 'Servers that know of a change after 200 ms (%)',
     rows: [
-      ['cache()', 'cache-in-200-ms-percent'],
+      ['hearsay’s cache', 'cache-in-200-ms-percent'],
       ['replicated store', 'store-in-200-ms-percent'],
       ['topic', 'topic-in-200-ms-percent'],
       ['baseline', 'sketch-in-200-ms-percent'],
@@ -259,7 +260,7 @@ export const INTRODUCTIONS: Readonly<Record<string, Introduction>> = {
         'Random forwarding crosses between distant regions several times, and misses some servers altogether.',
       'sketch-reached-percent': 'Forwarding stops at random, and nothing repairs a missed invalidation.',
       'cache-loads-saved-percent':
-        'The saving depends on how often keys are read again, and a short run mostly fills cold caches.',
+        'A cache saves a database read only when a row is read again. The caches start empty, so in a short run most reads are the first of their row on that server.',
       'sketch-traffic-percent':
         'The share depends on the size of the rows and the rate of writes, which we had to assume.',
     },

@@ -1,4 +1,6 @@
+import { measured } from '../measured.ts'
 import { type Figure, proportionOf, quantile, type Study, type StudyClaim } from '../study.ts'
+import { answer } from './answer.ts'
 import { createWorkload, type Parameter, runSale, runSketch, type Sale } from './scenario.ts'
 
 const TOLERANCE_MS = 100
@@ -35,7 +37,7 @@ const claims: readonly StudyClaim[] = [
   },
   {
     id: 'sketch-starts-on-time',
-    text: 'An unsourced report claims that 99.7% of nodes start within 100 ms. This measures the baseline’s countdown, not Flipkart.',
+    text: 'An unsourced report claims that 99.7% of the shops open within 100 ms. We test that figure on the baseline’s countdown.',
     measure: 'sketch-on-time-share',
     published: 0.997,
     provenance: 'unsourced',
@@ -65,7 +67,7 @@ export const study: Study<Parameter> = {
   name: 'flash-sale',
   title: 'A flash sale with escrowed stock and a common start',
   question:
-    'Do shops with skewed clocks open together, and how much stock is oversold or unsold when 15% of them fail?',
+    'Do shops whose clocks disagree open together, and how much stock is oversold or unsold when 15% of them fail?',
   seconds: 10,
   parameters: {
     nodes: { default: 13, min: 3, max: 2000, integer: true, description: 'Shops' },
@@ -91,7 +93,7 @@ export const study: Study<Parameter> = {
   memoryBytes: ({ nodes, units, demand }) => 100e6 + nodes * 4e6 + nodes * nodes * 50e3 + units * demand * 2000,
 
   async run(context) {
-    const { units, nodes } = context.parameters
+    const { units } = context.parameters
     const workload = createWorkload(context)
     const withoutFailures = { ...workload, failing: [] }
     context.progress(0, 'a sale without failures')
@@ -129,11 +131,7 @@ export const study: Study<Parameter> = {
       'sketch-lost-share': damagedSketch.lost / units,
     }
     return {
-      summary: [
-        `Of ${units} units, ${m['oversold-units']} were oversold; the baseline oversold ${m['sketch-oversold-units']}.`,
-        `${percent(m['unsold-share'])} stayed unsold, and ${percent(m['failures-unsold-share'])} with ${workload.failing.length} of ${nodes} shops failed; with the baseline's fixed quotas, ${percent(m['sketch-unsold-share'])} and ${percent(m['sketch-failures-unsold-share'])}.`,
-        `With cluster time, ${percent(m['on-time-share'].value)} of the shops opened within ${TOLERANCE_MS} ms, the worst ${m['start-error-max-ms'].toFixed(0)} ms off; with the baseline's countdown ${percent(m['sketch-on-time-share'].value)}, and by their own wall clocks ${percent(m['wall-clock-on-time-share'].value)}.`,
-      ],
+      summary: answer(measured(m), context, workload.failing.length),
       measurements: m,
       figures: [
         startFigure({ 'cluster time': starts, "the baseline's countdown": sketchStarts, 'wall clocks': wallStarts }),
@@ -144,10 +142,6 @@ export const study: Study<Parameter> = {
 
 function countWithin(errorsMs: readonly number[], limitMs: number): number {
   return errorsMs.filter((errorMs) => Math.abs(errorMs) <= limitMs).length
-}
-
-function percent(share: number): string {
-  return `${(100 * share).toFixed(1)}%`
 }
 
 function startFigure(errorsMs: Readonly<Record<string, readonly number[]>>): Figure {

@@ -1,5 +1,7 @@
 import { claim } from '../claim.ts'
+import { measured } from '../measured.ts'
 import type { Study, StudyResult } from '../study.ts'
+import { answer } from './answer.ts'
 import { type Context, gossipSigned, gossipUpdates } from './scenario.ts'
 import { loadGraph, loadMessages } from './workload.ts'
 
@@ -18,10 +20,11 @@ const FIGURES = [
 export const study: Study<keyof Context['parameters']> = {
   name: 'lightning',
   title: 'Lightning: channel gossip and route finding',
-  question: 'Does reconciliation beat staggered flooding, and how many routes fail through stale views?',
+  question:
+    'Does reconciliation spread updates better than flooding, and how many payment routes fail because of outdated information?',
   seconds: 13,
   parameters: {
-    nodes: { default: 4, min: 3, max: 1000, integer: true, description: 'Whole nodes, of which one is an attacker' },
+    nodes: { default: 4, min: 3, max: 1000, integer: true, description: 'Complete nodes, of which one is an attacker' },
     layerNodes: { default: 150, min: 2, max: 17_324, integer: true, description: 'Nodes that run only the layers' },
     channels: { default: 50_808, min: 1000, max: 200_000, integer: true, description: 'Size of a generated graph' },
     announcements: { default: 89, min: 1, max: 89, integer: true, description: 'Signed channel announcements' },
@@ -49,26 +52,12 @@ export const study: Study<keyof Context['parameters']> = {
       'unsourced',
       'staggered-p95-s',
       { max: 60 },
-      'that updates spread in 30 to 60 s; here, 95% of the deliveries',
+      'that updates spread in 30 to 60 s. We test that figure on the time within which flooding every 60 s makes 95% of its deliveries',
     ),
   ],
   memoryBytes: ({ nodes, layerNodes, updateRate, durationS }) =>
     2e8 + nodes * 5e6 + layerNodes * (20_000 + 900 * updateRate * durationS),
   run,
-}
-
-/** Says whether reconciliation beat staggered flooding, in delay and in traffic. */
-export function compareMethods(measurements: Readonly<Record<string, number>>): string {
-  const wins = (key: string): boolean =>
-    (measurements[`reconciled-${key}`] ?? 0) < (measurements[`staggered-${key}`] ?? 0)
-  const interval = 'The delay of flooding comes from its interval, so compare flooding every 5 s as well.'
-  if (wins('mean-s') && wins('bytes'))
-    return `Yes: reconciliation is faster than staggered flooding, and sends fewer bytes. ${interval}`
-  if (wins('mean-s'))
-    return `Only in speed: reconciliation is faster than staggered flooding, but saves no bytes. ${interval}`
-  if (wins('bytes'))
-    return 'Only in traffic: reconciliation sends fewer bytes than staggered flooding, but is no faster.'
-  return 'No: reconciliation is no faster than staggered flooding, and saves no bytes.'
 }
 
 async function run(context: Context): Promise<StudyResult> {
@@ -82,16 +71,8 @@ async function run(context: Context): Promise<StudyResult> {
     measurements['missing-deliveries'] = (measurements['missing-deliveries'] ?? 0) + Math.abs(missing)
     for (const [key, value] of Object.entries(spread)) measurements[`${id}-${key}`] = value
   }
-  const print = (name: string, digits = 0): string | undefined => measurements[name]?.toFixed(digits)
   return {
-    summary: [
-      compareMethods(measurements),
-      `Each honest node verified ${print('verified-signatures')} signatures of ${messages.length} messages, and ${print('tampered-messages-accepted')} tampered copies were accepted.`,
-      ...METHODS.map(
-        ({ id, label }) =>
-          `${label} among ${print(`${id}-nodes`)} nodes: an update arrives after ${print(`${id}-mean-s`)} s (95%: ${print(`${id}-p95-s`)} s) for ${print(`${id}-bytes`)} bytes per node, and ${print(`${id}-failed-percent`, 3)}% of the routes fail.`,
-      ),
-    ],
+    summary: answer(measured(measurements)),
     measurements,
     figures: FIGURES.map(({ key, ...labels }) => {
       const points = METHODS.map(({ id, label }) => ({ x: label, measure: `${id}-${key}` }))

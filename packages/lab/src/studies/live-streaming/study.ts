@@ -1,5 +1,7 @@
 import type { Gauge, HearsayNode } from 'hearsay'
+import { measured } from '../measured.ts'
 import { quantile, type Study, type StudyContext, type StudyNetwork, type StudyResult } from '../study.ts'
+import { answer } from './answer.ts'
 import { BitrateController, enterCell, HOLD_SEGMENTS, levelFor, openCellGauge } from './app.ts'
 import { Player, type Policy, playSecond } from './playback.ts'
 import { createRadio } from './radio.ts'
@@ -158,36 +160,29 @@ async function run(context: Context): Promise<StudyResult> {
   const rivalSwitches = interpolate(curve, ours['bitrate-kbps'], 'switches-per-minute')
   const gain = rivalPercent - ours['rebuffering-percent']
   const withGossip = REPORTING.filter(({ create }) => create === gossip).map(({ name }) => of(name))
-  const describe = (name: string): string =>
-    `${of(name)['rebuffering-percent'].toFixed(2)}% of the time at ${of(name)['bitrate-kbps'].toFixed()} kbit/s`
   const point = (from: Score) => ({ x: Math.round(from['bitrate-kbps']), value: from['rebuffering-percent'] })
-  const verdict = gain > Math.max(0.1, rivalPercent / 5) ? 'helps' : 'does not help noticeably'
-  return {
-    summary: [
-      `Viewers rebuffer ${describe('gossip')} with gossip, and ${describe('alone-90')} alone. At the lowest quality, they would rebuffer ${of('lowest')['rebuffering-percent'].toFixed(2)}%.`,
-      `Viewers that decide alone, with a margin that gives the same bitrate, rebuffer ${rivalPercent.toFixed(2)}%: in this run, gossip ${verdict}. They switch quality ${rivalSwitches.toFixed(1)} times a minute, against ${ours['switches-per-minute'].toFixed(1)} with gossip.`,
-      `With the baseline, viewers rebuffer ${describe('sketch')}.`,
-      `If ${(100 * context.parameters.liars).toFixed()}% of the viewers exaggerate, the others rebuffer ${describe('gossip-high-lies')} with our rule, and ${describe('sketch-high-lies')} with the baseline.`,
-    ],
-    measurements: {
-      ...Object.fromEntries(
-        [...scores].flatMap(([name, values]) =>
-          Object.entries(values)
-            .filter(([key]) => REPORTING.some((one) => one.name === name) || key !== 'misled-segments')
-            .map(([key, value]) => [`${name}-${key}`, value]),
-        ),
+  const measurements = {
+    ...Object.fromEntries(
+      [...scores].flatMap(([name, values]) =>
+        Object.entries(values)
+          .filter(([key]) => REPORTING.some((one) => one.name === name) || key !== 'misled-segments')
+          .map(([key, value]) => [`${name}-${key}`, value]),
       ),
-      'rebuffering-saved-points': gain,
-      'sketch-extra-rebuffering-points': of('sketch')['rebuffering-percent'] - alone['rebuffering-percent'],
-      'extra-switches-per-minute': ours['switches-per-minute'] - rivalSwitches,
-      'bitrate-kept-with-low-lies-ratio': of('gossip-low-lies')['bitrate-kbps'] / ours['bitrate-kbps'],
-      'bitrate-saved-percent': 100 * (1 - ours['bitrate-kbps'] / alone['bitrate-kbps']),
-      'report-age-p90-s': ages.length === 0 ? context.parameters.durationS : quantile(ages, 0.9),
-      flaps: withGossip.reduce((sum, { flaps }) => sum + flaps, 0),
-      'misled-segments': withGossip.reduce((sum, one) => sum + one['misled-segments'], 0),
-      'foreign-reports': foreignReports,
-      'uninformed-viewers': uninformed,
-    },
+    ),
+    'rebuffering-saved-points': gain,
+    'sketch-extra-rebuffering-points': of('sketch')['rebuffering-percent'] - alone['rebuffering-percent'],
+    'extra-switches-per-minute': ours['switches-per-minute'] - rivalSwitches,
+    'bitrate-kept-with-low-lies-ratio': of('gossip-low-lies')['bitrate-kbps'] / ours['bitrate-kbps'],
+    'bitrate-saved-percent': 100 * (1 - ours['bitrate-kbps'] / alone['bitrate-kbps']),
+    'report-age-p90-s': ages.length === 0 ? context.parameters.durationS : quantile(ages, 0.9),
+    flaps: withGossip.reduce((sum, { flaps }) => sum + flaps, 0),
+    'misled-segments': withGossip.reduce((sum, one) => sum + one['misled-segments'], 0),
+    'foreign-reports': foreignReports,
+    'uninformed-viewers': uninformed,
+  }
+  return {
+    summary: answer(measured(measurements), context.parameters.liars),
+    measurements,
     figures: [
       {
         title: 'Rebuffering against quality',
@@ -223,7 +218,8 @@ const never = (id: string, text: string) =>
 export const study: Study<Parameter> = {
   name: 'live-streaming',
   title: 'Bitrate selection from local aggregates',
-  question: 'Do viewers that share their throughput with their cell rebuffer less than viewers that decide alone?',
+  question:
+    'Does a live stream stall less if nearby viewers tell each other their download speed than if each viewer decides alone?',
   seconds: 10,
   parameters: {
     nodes: { default: 48, min: 2, max: 5000, integer: true, description: 'Viewers' },
@@ -281,7 +277,7 @@ export const study: Study<Parameter> = {
     },
     {
       id: 'mean-is-optimal',
-      text: 'An unsourced report claims that the mean of nearby viewers gives the optimal quality; here, the stalls that the baseline adds.',
+      text: 'An unsourced report claims that the mean throughput of nearby viewers gives the best quality. We test that by how many percentage points more of their time the baseline’s viewers stall than viewers that decide alone.',
       measure: 'sketch-extra-rebuffering-points',
       provenance: 'unsourced',
       band: { max: 0 },
@@ -302,7 +298,7 @@ export const study: Study<Parameter> = {
     },
     {
       id: 'bandwidth',
-      text: 'An unsourced report claims that local optimization saves 35% of the bandwidth.',
+      text: 'An unsourced report claims that adapting to nearby viewers saves 35% of the bandwidth. We test that figure on how much gossip lowers the bitrate.',
       measure: 'bitrate-saved-percent',
       provenance: 'unsourced',
       band: { min: 35 },

@@ -1,6 +1,8 @@
 import { claim } from '../claim.ts'
+import { measured } from '../measured.ts'
 import { StudyOptionError } from '../run-study.ts'
 import { proportionOf, quantile, type Study } from '../study.ts'
+import { answer } from './answer.ts'
 import { runScenario, type TimedFate } from './scenario.ts'
 import { attemptsToReach, createWorkload, type Fate, type Parameter, runSketch } from './workload.ts'
 
@@ -36,13 +38,12 @@ function acceptanceMs(fates: readonly TimedFate[], percentile: number): number {
   return times.length === 0 ? 0 : quantile(times, percentile / 100)
 }
 
-const percent = (share: number): string => `${(100 * share).toFixed(1)}%`
-
 /** Store-and-forward messaging on edge servers, for phones with intermittent links. */
 export const study: Study<Parameter> = {
   name: 'messaging',
   title: 'Messaging over rural links, with a festival peak',
-  question: 'Is every accepted message delivered once or reported expired, and does gossiped capacity cut the latency?',
+  question:
+    'Is every chat message either shown once or reported as expired, and does gossip about spare capacity shorten the wait at busy servers?',
   seconds: 12,
   parameters: {
     nodes: { default: 6, min: 3, max: 60, integer: true, description: 'Edge servers' },
@@ -66,7 +67,12 @@ export const study: Study<Parameter> = {
     claim('guarantee', 'duplicated-messages', { max: 0 }, 'No message is shown twice.'),
     claim('guarantee', 'unaccepted-messages', { max: 0 }, 'Every message is accepted in the end.'),
     claim('guarantee', 'expired-messages', { min: 1 }, 'The messages for absent users are stored and reported.'),
-    claim('pilot', 'delivered-share', { min: 0.9 }, 'Nearly all messages for phones that are on are delivered.'),
+    claim(
+      'pilot',
+      'delivered-share',
+      { min: 0.9 },
+      'Nearly all messages for phones that are switched on are delivered.',
+    ),
     claim('pilot', 'redelivered-messages', { min: 1 }, 'Lost acknowledgments cause redeliveries, which phones drop.'),
     claim(
       'pilot',
@@ -78,8 +84,18 @@ export const study: Study<Parameter> = {
       ...claim('pilot', 'gossip-p90-ratio', { max: 0.9 }, 'Forwarding by gossiped capacity speeds up the acceptance.'),
       needs: 'simulation',
     },
-    claim('unsourced', 'first-attempt-share', { min: 0.997 }, '99.7% delivery at the first attempt.'),
-    claim('unsourced', 'within-2-s-share', { min: 0.95 }, 'delivery within 2 s at the peak.'),
+    claim(
+      'unsourced',
+      'first-attempt-share',
+      { min: 0.997 },
+      'that 99.7% of the messages are delivered at the first attempt.',
+    ),
+    claim(
+      'unsourced',
+      'within-2-s-share',
+      { min: 0.95 },
+      'that messages arrive within 2 s even at the peak. We test that by the share that arrives so soon, among the messages for phones that are switched on.',
+    ),
   ],
   memoryBytes: ({ nodes, phones, rate, peak, peakMs }) =>
     1.2e8 + nodes * nodes * 1e5 + phones * 2e4 + ((rate * peak * peakMs) / 1000) * (4000 + nodes * 1500),
@@ -121,11 +137,6 @@ export const study: Study<Parameter> = {
       'sketch-lost-share': proportionOf(sketch.lost, faulty.length),
       'sketch-duplicated-share': proportionOf(sketch.duplicated, faulty.length),
     }
-    const summary = [
-      `With ${crashes} server failures, ${found['delivered-messages']} of ${faulty.length} messages were shown and ${found['expired-messages']} reported as expired (a late acknowledgment counts as both); ${lost} were lost and ${duplicated} shown twice, although ${found['redelivered-messages']} reached a phone again.`,
-      `Without storage, the baseline’s retries lose ${percent(found['sketch-lost-share'].value)} without a report, and show ${percent(found['sketch-duplicated-share'].value)} more than once.`,
-      `Of the messages for phones that are on, ${percent(found['within-2-s-share'].value)} arrived within 2 s.`,
-    ]
     const measurements: Record<string, (typeof found)[keyof typeof found]> = { ...found }
     const series = variants.map(({ name, label }, i) => ({
       label,
@@ -136,13 +147,11 @@ export const study: Study<Parameter> = {
       }),
     }))
     if (compared.length > 0) {
-      const [home = 0, random = 0, gossip = 0] = compared.map((fates) => Math.round(acceptanceMs(fates, 90)))
+      const [home = 0, , gossip = 0] = compared.map((fates) => Math.round(acceptanceMs(fates, 90)))
       measurements['gossip-p90-ratio'] = gossip / Math.max(1, home)
-      summary.push(
-        `Without failures, 90% were accepted within ${home} ms without forwarding, ${random} ms with forwarding to a random peer, and ${gossip} ms with gossiped capacity.`,
-      )
     }
     const title = 'Time until a message is accepted, by where a busy server forwards it'
+    const summary = answer(measured(measurements), crashes, compared.length > 0)
     return { summary, measurements, figures: [{ title, xLabel: 'Percentile', yLabel: 'Milliseconds', series }] }
   },
 }

@@ -1,7 +1,9 @@
+import { measured } from '../measured.ts'
 import { loadRegions } from '../regions.ts'
 import { StudyOptionError } from '../run-study.ts'
 import { type DataFolder, quantile, type Random, type Study, type StudyClaim } from '../study.ts'
-import { type Parameter, runVariant, type Variant, VARIANTS } from './scenario.ts'
+import { answer } from './answer.ts'
+import { type Parameter, runVariant, VARIANTS } from './scenario.ts'
 
 /** The length of the real trace. */
 export const TRACE_LENGTH = 95_607
@@ -74,19 +76,24 @@ const claims: readonly StudyClaim[] = [
   },
   unsourced(
     'sketch-200-ms',
-    'that a Redis deployment reaches 95 % of nodes in 200 ms; here, the baseline',
+    'that a Redis deployment reaches 95 % of its servers within 200 ms. We do not run Redis, so we test that figure on the baseline',
     'sketch-in-200-ms-percent',
     95,
   ),
   unsourced(
     'sketch-consistency',
-    '99.95 % consistency for that deployment; here, the servers that the baseline reaches',
+    'that a Redis deployment keeps 99.95 % of its caches consistent. A server that misses a change stays inconsistent, so we test that figure on the share of servers that the baseline ever reaches',
     'sketch-reached-percent',
     99.95,
   ),
   unsourced('database-load', 'that caching saves 60 % of the database’s load', 'cache-loads-saved-percent', 60),
   {
-    ...unsourced('all-regions', 'that all regions are reached in 5 s; here, all servers', 'cache-slowest-s', 5),
+    ...unsourced(
+      'all-regions',
+      'that a change reaches all regions within 5 s. We test that figure on the last server that hearsay’s cache reaches',
+      'cache-slowest-s',
+      5,
+    ),
     unit: 's',
     band: { max: 5 },
   },
@@ -196,22 +203,8 @@ export const study: Study<Parameter | 'compare'> = {
       series.push({ label: LABELS[variant], points })
     }
 
-    const valueOf = (variant: Variant, name: string): number => measurements[`${variant}-${name}`] ?? 0
-    const compare = (name: string, digits: number, unit = ''): string =>
-      variants
-        .map(
-          (variant) =>
-            `${variant === 'sketch' ? 'baseline' : variant} ${valueOf(variant, name).toFixed(digits)}${unit}`,
-        )
-        .join(', ')
     return {
-      summary: [
-        `Share of ${nodes} servers in ${regionCount} regions that knew of a write 200 ms after its acknowledgement: ${compare('in-200-ms-percent', 1, ' %')}.`,
-        `cache() reached the last server after ${valueOf('cache', 'slowest-s').toFixed(2)} s. The baseline reached ${valueOf('sketch', 'reached-percent').toFixed(1)} % of the servers in the end.`,
-        `Stale reads: ${compare('stale-reads-percent', 2, ' %')}. Database loads saved: ${compare('loads-saved-percent', 1, ' %')}.`,
-        `Reads that were stale by more than ${maxStaleMs} ms, including those in a partition: ${compare('reads-beyond-bound', 0)}.`,
-        ...(context.isReal ? [] : [`Packets between regions per write: ${compare('crossings-per-write', 0)}.`]),
-      ],
+      summary: answer(measured(measurements), context.parameters, variants),
       measurements,
       figures: [
         {

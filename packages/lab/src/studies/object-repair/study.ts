@@ -1,6 +1,8 @@
+import { measured } from '../measured.ts'
 import { loadRegions } from '../regions.ts'
 import { StudyOptionError } from '../run-study.ts'
 import type { Study, StudyClaim, StudyContext, StudyNetwork, StudyResult } from '../study.ts'
+import { answer } from './answer.ts'
 import { PRIVATE_PREFIX, Region } from './app.ts'
 import { MemoryBucket } from './bucket.ts'
 
@@ -28,7 +30,8 @@ const integer = (value: number, min: number, max: number, description: string) =
 export const study: Study<Parameter> = {
   name: 'object-repair',
   title: 'Cross-region object repair',
-  question: 'Do missing, corrupt, deleted and concurrently written objects converge, and for how many bytes?',
+  question:
+    'Do the copies of a bucket become correct again after objects are lost, corrupted, deleted or written concurrently, and how many bytes does that take?',
   seconds: 5,
   parameters: {
     nodes: integer(4, 2, 200, 'Regions, each with one node and one bucket'),
@@ -51,7 +54,12 @@ export const study: Study<Parameter> = {
     claim('guarantee', 'repaired-objects', { min: 6 }, 'The buckets differed before the repair'),
     claim('pilot', 'sketch-wrong-objects', { min: 1 }, 'The baseline leaves wrong objects'),
     claim('pilot', 'idle-bytes', { max: 500 }, 'Comparing two equal buckets takes a few bytes'),
-    claim('unsourced', 'saved-share', { min: 0.95 }, 'An unsourced report claims 95% less traffic to compare'),
+    claim(
+      'unsourced',
+      'saved-share',
+      { min: 0.95 },
+      'An unsourced report claims that comparing two buckets takes 95% less traffic than a full listing',
+    ),
   ],
   memoryBytes: ({ nodes, objects, changes, objectBytes }) =>
     1e8 + nodes * (objects * (3500 + 150 * nodes) + changes * objectBytes * 20 + nodes * 1e5),
@@ -85,6 +93,7 @@ async function runScenario(context: Context, net: StudyNetwork, names: readonly 
   await net.sleep(intervalMs)
   for (const world of [ours, sketch]) world.injectFaults()
   const before = { at: net.now, wrong: ours.countWrong(), bytes: total('comparisonBytes'), runs: total('comparisons') }
+  const fetchedBefore = total('objectBytes')
   const stop = new AbortController()
   let retries = 0
   const running = regions.map((region) => region.run(intervalMs, stop.signal, () => retries++))
@@ -95,6 +104,7 @@ async function runScenario(context: Context, net: StudyNetwork, names: readonly 
   stop.abort()
   await Promise.all(running)
   const bytes = (total('comparisonBytes') - before.bytes) / Math.max(1, total('comparisons') - before.runs)
+  const fetchedBytes = total('objectBytes') - fetchedBefore
   const listingBytes = (objects + FAULTS.length * changes) * LISTED_BYTES
   repairByTimestamp(sketch.buckets)
   const wrong = ours.countWrong()
@@ -114,24 +124,22 @@ async function runScenario(context: Context, net: StudyNetwork, names: readonly 
     { label: 'hearsay', points },
     { label: 'full listing', points: points.map(({ x }) => ({ x, value: listingBytes + x * LISTED_BYTES })) },
   ]
+  const measurements = {
+    'wrong-objects': wrong,
+    'older-overwrites': ours.olderOverwrites,
+    'repaired-objects': before.wrong - wrong,
+    'convergence-s': seconds,
+    'retried-actions': retries,
+    'budget-share': budgetShare,
+    'idle-bytes': points[0]?.value ?? 0,
+    'saved-share': saved,
+    'sketch-wrong-objects': sketchWrong,
+    'sketch-older-overwrites': sketch.olderOverwrites,
+  }
+  const repair = { regions: count, isReal: context.isReal, comparisonBytes: bytes, listingBytes, fetchedBytes }
   return {
-    summary: [
-      `Of ${before.wrong} wrong copies in ${count} regions, ${wrong} were left after ${seconds.toFixed(1)} s, and ${ours.olderOverwrites} were overwritten by an older version.`,
-      `The baseline, in which the latest timestamp wins, left ${sketchWrong} wrong copies, and overwrote ${sketch.olderOverwrites} with an older version.`,
-      `A comparison took ${Math.round(bytes)} bytes on average, and a full listing takes ${listingBytes}.`,
-    ],
-    measurements: {
-      'wrong-objects': wrong,
-      'older-overwrites': ours.olderOverwrites,
-      'repaired-objects': before.wrong - wrong,
-      'convergence-s': seconds,
-      'retried-actions': retries,
-      'budget-share': budgetShare,
-      'idle-bytes': points[0]?.value ?? 0,
-      'saved-share': saved,
-      'sketch-wrong-objects': sketchWrong,
-      'sketch-older-overwrites': sketch.olderOverwrites,
-    },
+    summary: answer(measured(measurements), repair),
+    measurements,
     figures: [{ title: 'The cost of one comparison', xLabel: 'objects that differ', yLabel: 'bytes', series }],
   }
 }

@@ -1,7 +1,9 @@
 import { Rumor, RUMOR_PROTOCOL, WeightedSampler } from 'hearsay-extras/unstable'
 import type { PeerId } from 'hearsay/core'
 import { LayerCluster } from '../../layers/layer-cluster.ts'
+import { measured } from '../measured.ts'
 import type { Random, Study, StudyContext, StudyNetwork, StudyResult } from '../study.ts'
+import { answer } from './answer.ts'
 import {
   affinity,
   decodeItem,
@@ -113,7 +115,7 @@ function runSketch(sites: readonly Site[], workload: readonly Publication[], ran
 async function run(context: Context): Promise<StudyResult> {
   const { nodes, servers, items, uniformShare } = context.parameters
   const census = loadCensus(context.data)
-  context.progress(0, 'whole nodes')
+  context.progress(0, 'complete nodes')
   const nodeSites = placeServers(census, nodes, context.random('sites'))
   const whole = await context.withNetwork({ latency: LATENCY_MS }, (net) => runNodes(context, net, nodeSites))
 
@@ -144,22 +146,18 @@ async function run(context: Context): Promise<StudyResult> {
     label,
     points: [...sweep].map(([x, one]) => ({ x, value: one[key] })),
   })
-  return {
-    summary: [
-      `Among ${servers} servers, a regional item reaches ${ours['relevant-reach-percent'].toFixed(1)}% of those that speak its language, with ${saved(ours).toFixed()}% fewer copies than uniform gossip.`,
-      `Including national items and protocol overhead, that saves ${bytesSaved.toFixed()}% of the bytes. Weights alone, with every server forwarding every item, save ${saved(weightsOnly).toFixed()}% of the copies.`,
-      `The worst-served state receives ${ours['worst-state-percent'].toFixed()}% of the national items. Without uniform calls, ${noFloor['starved-states']} states receive none.`,
-      `On ${nodes} whole nodes, the relevant reach is ${whole['relevant-reach-percent'].toFixed(1)}%, and ${whole['starved-states']} states are starved.`,
-    ],
-    measurements: {
-      ...Object.fromEntries(
-        Object.entries(strategies).flatMap(([name, score]) =>
-          Object.entries(score).map(([key, value]) => [`${name}-${key}`, value]),
-        ),
+  const measurements = {
+    ...Object.fromEntries(
+      Object.entries(strategies).flatMap(([name, score]) =>
+        Object.entries(score).map(([key, value]) => [`${name}-${key}`, value]),
       ),
-      'copies-saved-percent': saved(ours),
-      'bytes-saved-percent': bytesSaved,
-    },
+    ),
+    'copies-saved-percent': saved(ours),
+    'bytes-saved-percent': bytesSaved,
+  }
+  return {
+    summary: answer(measured(measurements), context.parameters),
+    measurements,
     figures: [
       {
         title: 'Reach and cost of language-weighted gossip',
@@ -179,10 +177,11 @@ async function run(context: Context): Promise<StudyResult> {
 export const study: Study<Parameter> = {
   name: 'regional-content',
   title: 'Language-weighted gossip',
-  question: 'How much bandwidth does gossip by language save, which servers does it reach, and is any state starved?',
+  question:
+    'How much bandwidth does gossip by language save, and do posts still reach the servers and states that need them?',
   seconds: 8,
   parameters: {
-    nodes: { default: 45, min: 2, max: 5000, integer: true, description: 'Servers that run as whole nodes' },
+    nodes: { default: 45, min: 2, max: 5000, integer: true, description: 'Servers that run as complete nodes' },
     servers: {
       default: 300,
       min: 2,
@@ -202,49 +201,49 @@ export const study: Study<Parameter> = {
   claims: [
     {
       id: 'no-starvation',
-      text: 'No region is starved: national items from one server reach every state that has a server.',
+      text: 'No state is starved: national posts from one server reach every state that has a server.',
       measure: 'nodes-starved-states',
       provenance: 'guarantee',
       band: { max: 0 },
     },
     {
       id: 'no-duplicates',
-      text: 'No server receives an item twice.',
+      text: 'No server receives a post twice.',
       measure: 'nodes-duplicates',
       provenance: 'guarantee',
       band: { max: 0 },
     },
     {
       id: 'spreads',
-      text: 'Regional items leave the server that publishes them.',
+      text: 'Regional posts leave the server that publishes them.',
       measure: 'nodes-copies-percent',
       provenance: 'guarantee',
       band: { min: Number.MIN_VALUE },
     },
     {
       id: 'floor-is-needed',
-      text: 'Without uniform calls, national items stay within one language, and some states receive none.',
+      text: 'If no offer ignores the language, national posts stay within one language, and some states receive none.',
       measure: 'no-floor-starved-states',
       provenance: 'pilot',
       band: { min: 3 },
     },
     {
       id: 'weights-alone',
-      text: 'Weights alone save little: if all servers forward an item, it reaches most of them.',
+      text: 'Preferring a language saves little by itself: if all servers forward a post, it reaches most of them.',
       measure: 'weights-only-copies-percent',
       provenance: 'pilot',
       band: { min: 80 },
     },
     {
       id: 'saves-copies',
-      text: 'Weights and selective forwarding together save at least 30% of the copies of regional items.',
+      text: 'Gossip by language saves at least 30% of the copies of regional posts.',
       measure: 'copies-saved-percent',
       provenance: 'pilot',
       band: { min: 30 },
     },
     {
       id: 'keeps-reach',
-      text: 'A regional item still reaches 98% of the servers of its language.',
+      text: 'A regional post still reaches 98% of the servers of its language.',
       measure: 'weighted-relevant-reach-percent',
       provenance: 'pilot',
       band: { min: 98 },
@@ -258,14 +257,14 @@ export const study: Study<Parameter> = {
     },
     {
       id: 'speed',
-      text: 'An unsourced report claims that an item reaches 80% of the relevant users within 30 minutes.',
+      text: 'An unsourced report claims that a post reaches 80% of the relevant users within 30 minutes.',
       measure: 'weighted-delay-p80-s',
       provenance: 'unsourced',
       band: { max: 1800 },
     },
     {
       id: 'bandwidth',
-      text: 'An unsourced report claims 60% less bandwidth than a uniform broadcast.',
+      text: 'An unsourced report claims that gossip by language needs 60% less bandwidth than uniform gossip. We test that figure on the copies of regional posts that it saves.',
       measure: 'copies-saved-percent',
       provenance: 'unsourced',
       band: { min: 60 },

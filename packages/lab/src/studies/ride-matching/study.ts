@@ -1,5 +1,7 @@
 import { claim } from '../claim.ts'
+import { measured } from '../measured.ts'
 import { quantile, type Study, type StudyContext } from '../study.ts'
+import { answer } from './answer.ts'
 import type { Point } from './geo-index.ts'
 import { type Outcome, type Parameter, type Search, simulate } from './scenario.ts'
 
@@ -10,7 +12,8 @@ const LABELS = { sketch: 'Baseline (own cell only)', fixed: 'Fixed cells', adapt
 export const study: Study<Parameter> = {
   name: 'ride-matching',
   title: 'Ride matching on a ring of H3 cells',
-  question: 'Do searches and assignments stay correct while cells split and move, and what does a partition cost?',
+  question:
+    'Are riders still matched correctly with drivers while the servers redistribute the map, and what goes wrong if the network splits?',
   seconds: 10,
   parameters: {
     nodes: { default: 12, min: 2, max: 1000, integer: true, description: 'Servers' },
@@ -43,13 +46,13 @@ export const study: Study<Parameter> = {
     claim('pilot', 'split-cells', { min: 1 }, 'Hot cells are split'),
     { ...claim('pilot', 'imbalance-ratio', { max: 0.8 }, 'Splits and moves even out the load'), needs: 'simulation' },
     claim('pilot', 'partition-double-assignments', { min: 1 }, 'Both sides of a partition assign the same drivers'),
-    claim('unsourced', 'healing-s', { max: 45 }, 'that a partition heals in 45 s'),
+    claim('unsourced', 'healing-s', { max: 45 }, 'that the servers recover from a partition within 45 s'),
     {
       ...claim('unsourced', 'routing-accuracy', { min: 0.9999 }, 'that 99.99% of requests are routed correctly'),
       unit: 'fraction',
     },
     claim('unsourced', 'lookup-p99-ms', { max: 100 }, 'that a restaurant lookup takes under 100 ms'),
-    claim('unsourced', 'matched-in-2-s-share', { min: 0.995 }, 'that matching takes 2 s, and 99.5% of matches succeed'),
+    claim('unsourced', 'matched-in-2-s-share', { min: 0.995 }, 'that 99.5% of the rides get a driver within 2 s'),
   ],
   memoryBytes: ({ nodes, restaurants, drivers, ridesPerSecond, seconds, partitionSeconds }) =>
     1e8 +
@@ -89,16 +92,9 @@ export const study: Study<Parameter> = {
       'last-wrong-result-s': (lastWrongAt - reconnectedAt) / 1000,
     }
     const measurements: Record<string, number> = { ...m }
-    const summary = [
-      `Of ${m.searches} searches, ${m['wrong-results']} differed from brute force and ${m['double-assignments']} drivers were assigned twice, while ${m['split-cells']} cells were split, ${m['moved-cells']} were moved and two nodes were replaced.`,
-      `A partition caused ${m['partition-double-assignments']} double assignments in ${m['partition-rides']} rides, and the ring ${healingMs === undefined ? 'did not heal' : `healed in ${m['healing-s'].toFixed(1)} s`}.`,
-    ]
     for (const [design, run] of runs) {
       const { busiest, imbalance } = balanceOf(run.loads.slice(-4))
       Object.assign(measurements, { [`${design}-busiest-per-s`]: busiest, [`${design}-imbalance`]: imbalance })
-      summary.push(
-        `${LABELS[design]}: the busiest node served ${busiest.toFixed(0)} requests/s, ${imbalance.toFixed(1)} times the mean.`,
-      )
       if (design === 'fixed')
         measurements['imbalance-ratio'] = balanceOf(runs.get('adaptive')?.loads.slice(-4)).imbalance / imbalance
       if (design !== 'sketch') continue
@@ -116,6 +112,7 @@ export const study: Study<Parameter> = {
       })),
     }))
     const axes = { xLabel: 'Time (s)', yLabel: 'Requests of the busiest node / mean' }
+    const summary = answer(measured(measurements), context.parameters.partitionSeconds, runs.has('sketch'))
     return { summary, measurements, figures: [{ title: 'Load balance of the driver index', ...axes, series }] }
   },
 }

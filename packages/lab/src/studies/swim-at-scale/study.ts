@@ -1,6 +1,8 @@
 import { swimOptions } from 'hearsay/unstable'
+import { measured } from '../measured.ts'
 import { recommendSettings } from '../planner.ts'
 import { meanOf, quantile, type Study, type StudyContext, type StudyResult } from '../study.ts'
+import { answer, LABELS, type Setting } from './answer.ts'
 import { claims } from './claims.ts'
 import { LATENCY_MS, runTrial, type TrialResult, type TrialSetup } from './layer-trial.ts'
 import { MEMBERLIST, type Settings, baselineSettings } from './settings.ts'
@@ -16,17 +18,17 @@ export const study: Study<Parameter> = {
   name: 'swim-at-scale',
   title: 'SWIM settings for a large cluster',
   question:
-    'What detection time, false positives and bandwidth do different SWIM settings give, and what does the planner recommend?',
+    'Which SWIM settings detect a crash quickly without declaring live nodes dead, and how much traffic do they cost?',
   seconds: 12,
   parameters: {
-    nodes: { default: 16, min: 4, max: 500, integer: true, description: 'Whole nodes that run the failure log' },
+    nodes: { default: 16, min: 4, max: 500, integer: true, description: 'Complete nodes that run the failure log' },
     layerNodes: { default: 600, min: 30, max: 50_000, integer: true, description: 'Nodes that run only SWIM' },
     loss: { default: 0.01, min: 0, max: 0.1, description: 'The share of datagrams that are lost' },
     crashes: { default: 2, min: 1, max: 6, integer: true, description: 'Hosts that lose power in each trial' },
     pauses: { default: 4, min: 1, max: 16, integer: true, description: 'Nodes that pause, for evenly spaced times' },
     pauseSeconds: { default: 8, min: 0.1, max: 60, description: 'The longest pause, in seconds' },
     targetSeconds: { default: 10, min: 2, max: 60, description: 'The planner’s limit for detection, in seconds' },
-    speedUp: { default: 1, min: 1, max: 5, description: 'Divides all durations of the whole nodes' },
+    speedUp: { default: 1, min: 1, max: 5, description: 'Divides all durations of the complete nodes' },
   },
   sizes: {
     small: { nodes: 4, layerNodes: 30, crashes: 1, pauses: 2 },
@@ -58,7 +60,7 @@ async function run(context: StudyContext<Parameter>): Promise<StudyResult> {
   }
   const growth = (await idleRate(2 * layerNodes)) / (await idleRate(Math.round(layerNodes / 10)))
 
-  progress(0.9, `${nodes} whole nodes`)
+  progress(0.9, `${nodes} complete nodes`)
   const whole = new Map<string, WholeNodeResult>()
   const wholeSettings = { 'yaml-3-periods': baselineSettings(nodes)['yaml-3-periods'], plan: plan.swim }
   const wholeSetup = { nodes, isolationMs: 4000, speedUp }
@@ -92,21 +94,18 @@ async function run(context: StudyContext<Parameter>): Promise<StudyResult> {
     measurements[`whole-${name}-detection-max-s`] = Math.max(0, ...detectionSeconds)
     measurements[`whole-${name}-false-reports`] = falseReports
   }
-  const list = (format: (row: Row) => string): string => rows.map((row) => `${row.name} ${format(row)}`).join(', ')
   const bars = (label: string, value: (row: Row) => number): StudyResult['figures'][number]['series'][number] => ({
     label,
-    points: rows.map((row) => ({ x: row.name, value: value(row) })),
+    points: rows.map((row) => ({ x: LABELS[row.name as Setting], value: value(row) })),
   })
-  const recommended = Object.entries(plan.swim).map(([name, value]) => `${name} ${value}`)
   return {
-    summary: [
-      `For ${layerNodes} nodes and detection within ${targetSeconds} s, the planner ${plan.isFeasible ? 'recommends' : 'finds no settings; the closest are'} ${recommended.join(', ')}.`,
-      `Mean detection time: ${list(({ mean }) => `${mean.toFixed(1)} s`)}.`,
-      `Live nodes declared dead, with ${pauses} pauses of up to ${pauseSeconds} s: ${list(({ falseDeaths }) => `${falseDeaths}`)}.`,
-      `The default pause tolerance is ${pauseToleranceMs / 1000} s. Pauses after which a default node was declared dead: ${fatalPausesMs.map((ms) => `${ms / 1000} s`).join(', ') || 'none'}.`,
-      `Traffic per node: ${list(({ bytesPerSecond }) => `${Math.round(bytesPerSecond)} B/s`)}.`,
-      `Members among ${nodes} whole nodes that mistook an isolation of ${wholeSetup.isolationMs / 1000} s for a failure: ${[...whole].map(([name, { falseReports }]) => `${name} ${falseReports}`).join(', ')}.`,
-    ],
+    summary: answer(measured(measurements), {
+      ...parameters,
+      pausesMs,
+      isolationMs: wholeSetup.isolationMs,
+      defaultToleranceMs: pauseToleranceMs,
+      plan: swimOptions('lan', plan.swim),
+    }),
     measurements,
     figures: [
       {
