@@ -48,6 +48,12 @@ if (mode === 'fastify on localhost') {
   Object.assign(dns, { lookup })
 }
 
+/** Resolves once this process has received a SIGTERM from itself. */
+async function stopSelf(): Promise<void> {
+  process.kill(process.pid, 'SIGTERM')
+  await once(process, 'SIGTERM')
+}
+
 const probes = createProbes(node)
 const app = mode?.startsWith('fastify') === true ? fastify() : undefined
 const server =
@@ -59,11 +65,13 @@ server.on(
 if (app === undefined) handleShutdown(node, { ...options, server: mode === 'discovered' ? undefined : server })
 else {
   await app.register(fastifyHearsay, { node, ...options })
+  if (mode === 'fastify, stopped while loading') await app.register(() => stopSelf().then(() => sleep(50)))
   app.addContentTypeParser('*', (_request, _body, done) => done(null))
   app.all('/', (request, reply) => echo(request.raw, reply.hijack().raw))
 }
 new Server({ adapter: createAdapter(node) }).attach(server, { destroyUpgrade: false })
 
+if (mode === 'fastify, stopped before listening') await stopSelf().then(() => once(node, 'close'))
 if (app === undefined) await once(server.listen(0, '127.0.0.1'), 'listening')
 else await app.listen({ host: mode === 'fastify' ? '127.0.0.1' : 'localhost', port: 0 })
 console.log('port', (server.address() as AddressInfo).port)

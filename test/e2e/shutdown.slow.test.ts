@@ -42,6 +42,18 @@ async function isRefused(port: number): Promise<boolean> {
 }
 
 describe.concurrent('handleShutdown()', () => {
+  it.for(['fastify, stopped while loading', 'fastify, stopped before listening'])(
+    'exits cleanly on a signal during the start: %s',
+    async (mode, { onTestFinished }) => {
+      const script = builtScript('test/e2e/shutdown-process.js')
+      const service = new TestProcess(process.execPath, [script, mode], { HEARSAY_BIND: '127.0.0.1:0' })
+      onTestFinished(() => service.kill())
+      await service.closed
+      expect(service.child.exitCode, service.output).toBe(0)
+      expect(service.output).toContain('afterLeave true')
+    },
+  )
+
   it.for([
     ['http', 'SIGTERM'],
     ['discovered', 'SIGTERM'],

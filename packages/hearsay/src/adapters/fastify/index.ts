@@ -1,6 +1,7 @@
 /** hearsay/fastify: ties a node's lifecycle to a Fastify application. */
 import type { FastifyInstance } from 'fastify'
 import { checkValue, HearsayError } from 'hearsay-common'
+import { lifecycleOf } from '../../node/leave.ts'
 import { checkNode, createProbes, type ManagedNode, type ProbeOptions } from '../../platform/lifecycle/probes.ts'
 import { Shutdown, type ShutdownOptions } from '../../platform/lifecycle/shutdown.ts'
 
@@ -22,7 +23,7 @@ interface Closable {
 /**
  * A Fastify plugin that answers `GET /livez` and `GET /readyz`, and runs the steps of `handleShutdown()` on a signal or
  * on `app.close()`. In any order of registration, `preClose` hooks run while the node still works, and `onClose` hooks
- * run after it has left.
+ * run after it has left. If a signal arrives while the application is still loading, only the node is shut down.
  *
  * If the application has listened, `app.close()` rejects with `ERR_OUTCOME_UNKNOWN` where `handleShutdown()` would exit
  * with 1.
@@ -59,6 +60,8 @@ export async function fastifyHearsay(app: FastifyInstance, options: FastifyHears
   })
 
   let isStopRequested = false
+  /** Whether the application finished loading before the shutdown began. */
+  let hasStarted = false
   let hasListened = false
   let onPreClosed = (): void => {}
   const preClosed = new Promise<void>((resolve) => (onPreClosed = resolve))
@@ -69,7 +72,10 @@ export async function fastifyHearsay(app: FastifyInstance, options: FastifyHears
   // The `onClose` hook that was added last runs first. Just before `onReady`, Fastify adds the one that answers requests
   // with 503, runs the `preClose` hooks and closes the server. Unlike `addHook()`, `onClose()` works after the start.
   const closeNext = (hook: () => Promise<void>): void => void (app as unknown as Closable).onClose(hook)
-  app.addHook('onReady', async () => closeNext(() => shutdown.drain()))
+  app.addHook('onReady', async () => {
+    hasStarted = !lifecycleOf(node).isStopping
+    closeNext(() => shutdown.drain())
+  })
   app.addHook('preClose', async () => closeNext(leave))
   app.addHook('onListen', async () => void (hasListened = true))
   app.addHook('onClose', async () => {
@@ -81,6 +87,8 @@ export async function fastifyHearsay(app: FastifyInstance, options: FastifyHears
   if (!signals) return
   shutdown.onStopRequest(async () => {
     isStopRequested = true
+    // `app.close()` would end Fastify's loading phase, so the application's remaining calls would hang or throw.
+    if (!hasStarted) return shutdown.finish()
     const closing = app.close().catch((error: unknown) => shutdown.problems.report('app.close() failed', error))
     await shutdown.run('the preClose hooks', 'beforeLeave', () => Promise.race([preClosed, closing]))
     await shutdown.leave()

@@ -156,7 +156,8 @@ export class ServerDrain {
   #stopListening(server: Server): void {
     this.#protectConnections(server)
     if (server.listening) server.close()
-    else server.once('listening', () => server.close())
+    // The application's own `listening` listeners run first, because they expect the server to have an address.
+    else server.once('listening', () => void scheduler.yield().then(() => server.close()))
   }
 
   /** Asks clients to close their connections after the next response, and gives busy connections time to do so. */
