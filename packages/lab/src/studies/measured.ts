@@ -1,4 +1,3 @@
-import { formatRough } from '../experiments/explain.ts'
 import type { StudyResult } from './study.ts'
 
 /** Reads the measurements of a run by name, for the sentences of a study's answer. */
@@ -20,9 +19,14 @@ export function measured(measurements: StudyResult['measurements']): Measured {
   }
   return {
     value,
-    rough: (name) => formatRough(value(name)),
+    rough: (name) => roughly(value(name)),
     percent: (name, digits = 1) => `${Number(((name.endsWith('-share') ? 100 : 1) * value(name)).toFixed(digits))}%`,
   }
+}
+
+/** Formats a number with three significant digits. */
+export function roughly(value: number): string {
+  return value.toLocaleString('en-US', { maximumSignificantDigits: 3 })
 }
 
 /** Returns a count with its noun, such as "1 node" or "2 nodes". */

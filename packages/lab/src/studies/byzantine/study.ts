@@ -1,6 +1,6 @@
 import type { Plugin, PluginContext } from 'hearsay/plugin-api'
 import { evidence } from 'hearsay/plugins'
-import { plural } from 'hearsay-common'
+import { counted } from '../measured.ts'
 import {
   type Figure,
   meanOf,
@@ -356,7 +356,7 @@ function report(context: Context, observations: readonly Observations[]): StudyR
   const comparison = `We repeated the attacks at ${rates.length} lie rates from ${rates[0]} to ${rates.at(-1)}. A system does better if it quarantines more attackers, or the same number sooner. ${describeRange('conflict', runs)} ${describeRange('forgery', runs)}`
   return {
     summary: [
-      `At the main lie rate of ${percent(conflict.lieRate)}, hearsay quarantined ${both('ours')}. The point system quarantined ${both('points')}. Times are medians, counted from an attacker’s first lie. ${mistakes === 0 ? 'No honest member was quarantined by another.' : `Honest members wrongly quarantined each other ${plural(mistakes, 'time')}.`}`,
+      `At the main lie rate of ${percent(conflict.lieRate)}, hearsay quarantined ${both('ours')}. The point system quarantined ${both('points')}. Times are medians, counted from an attacker’s first lie. ${mistakes === 0 ? 'No honest member was quarantined by another.' : `Honest members wrongly quarantined each other ${counted(mistakes, 'time')}.`}`,
       `With hearsay, honest members accepted ${accepted('conflict')} of the double spends and ${accepted('forgery')} of the forgeries. A first double spend gets through because each of its payments looks valid alone. The point system let ${percent(conflict.points.remainingShare)} of the double spends through.`,
       ...(rates.length > 1 ? [comparison] : []),
       'hearsay treats the two lies differently. Two conflicting payments with the attacker’s signature are a proof that every member can check, so one double spend is enough. A forgery is only rejected as invalid, and hearsay waits for at least eight rejected messages before a quarantine. The point system can act after five forgeries in a row, so it can be faster against an attacker that forges often.',

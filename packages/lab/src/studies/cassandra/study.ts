@@ -1,4 +1,4 @@
-import { formatRough } from '../../experiments/explain.ts'
+import { roughly } from '../measured.ts'
 import { loadRegions } from '../regions.ts'
 import { quantile, type Study, type StudyContext, type StudyResult } from '../study.ts'
 import { claims } from './claims.ts'
@@ -94,7 +94,7 @@ async function run(context: StudyContext<Parameter>): Promise<StudyResult> {
     const cost =
       falsePerNodeHour === 0
         ? 'and we saw no false alarm'
-        : `but each node raises about ${formatRough(falsePerNodeHour)} false alarms per hour${falsePerNodeHour > 3600 ? ', which makes that setting useless' : ''}`
+        : `but each node raises about ${roughly(falsePerNodeHour)} false alarms per hour${falsePerNodeHour > 3600 ? ', which makes that setting useless' : ''}`
     return `Gossip every ${periodMs} ms with threshold ${phi} takes ${p99.toFixed(1)} s, ${cost}.`
   }
   const faster =

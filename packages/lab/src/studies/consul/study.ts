@@ -1,4 +1,4 @@
-import { plural } from 'hearsay-common'
+import { counted } from '../measured.ts'
 import { loadRegions } from '../regions.ts'
 import { maxOf, minOf, quantile, type Study, type StudyClaim } from '../study.ts'
 import { type LanParameter, runLan, runLargePool } from './lan.ts'
@@ -154,13 +154,13 @@ export const study: Study<LanParameter | WanParameter> = {
     const reached = goals.filter(Boolean).length
     const answer =
       reached === goals.length ? 'Yes, all three goals are met.' : `No, the run meets ${reached} of the three goals.`
-    const local = wan.localFailures === 0 ? 'never failed' : `failed ${plural(wan.localFailures, 'time')}`
+    const local = wan.localFailures === 0 ? 'never failed' : `failed ${counted(wan.localFailures, 'time')}`
     return {
       summary: [
         `${answer} A new instance was visible to all ${nodes} members within ${(1000 * visible.value).toFixed(0)} ms, a failed one was removed within ${removed.toFixed(1)} s, and a change reached all ${datacenters} datacenters within ${global.value.toFixed(2)} s.`,
         `A new instance does not wait for gossip rounds. Each member forwards the news at once to several others, and a hop within a datacenter takes about a millisecond. The baseline reached ${lan.sketch.seen} of the ${nodes} members, including the sender, and ${lan.sketch.stale} of them still listed the instance after its machine had become unreachable.`,
         `A removal must wait until the failure is detected. An instance counts as failed after three failed health checks, which run every ${checkIntervalMs / 1000} s. Its removal took ${range(lan.serviceRemoved)}. If a whole machine stops answering, the other members must notice its silence. That took ${range(lan.hostRemoved)}${pool ? `, and ${range(pool)} in a large cluster of ${poolNodes} members` : ''}.`,
-        `Finally, we cut the power of ${plural(wan.failed, 'datacenter')}, on which ${plural(wan.affected, 'client')} in other datacenters depended. Those clients kept choosing dead instances for up to ${wan.failover.toFixed(1)} s. Meanwhile, lookups of a service in a client’s own datacenter ${local}.`,
+        `Finally, we cut the power of ${counted(wan.failed, 'datacenter')}, on which ${counted(wan.affected, 'client')} in other datacenters depended. Those clients kept choosing dead instances for up to ${wan.failover.toFixed(1)} s. Meanwhile, lookups of a service in a client’s own datacenter ${local}.`,
       ],
       measurements: {
         observations: lan.observations.seen + wan.observations.seen,

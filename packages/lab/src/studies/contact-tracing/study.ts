@@ -19,7 +19,7 @@ const claims: readonly StudyClaim[] = [
   },
   {
     id: 'uses-nodes',
-    text: 'Phones exchange keys over whole nodes.',
+    text: 'Phones exchange keys over complete hearsay nodes.',
     measure: 'node-exchanges',
     provenance: 'guarantee',
     band: { min: 1 },

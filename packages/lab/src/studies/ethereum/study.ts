@@ -1,5 +1,5 @@
-import { plural } from 'hearsay-common'
 import { claim } from '../claim.ts'
+import { counted } from '../measured.ts'
 import { loadRegions } from '../regions.ts'
 import { StudyOptionError } from '../run-study.ts'
 import { quantile, type Study, type StudyClaim } from '../study.ts'
@@ -94,11 +94,11 @@ export const study: Study<Parameter> = {
     const m: Record<string, number> = { ...counts, 'votes-in-4-s-share': inTime, 'proof-max-s': proofSeconds }
     if (catchUpMs !== undefined) m['catch-up-s'] = catchUpMs / 1000
     const slowestVote = ((quantile(voteDelays, 1) || 0) / 1000).toFixed(2)
-    const doubleVotes = plural(counts['double-votes'], 'double vote')
+    const doubleVotes = counted(counts['double-votes'], 'double vote')
     const proofs =
       counts['missing-proofs'] === 0
         ? `Every double vote yielded a proof that reached all nodes. The run had ${doubleVotes}, and the slowest proof took ${proofSeconds.toFixed(1)} s.`
-        : `Not every proof reached all nodes. The run had ${doubleVotes}, and a node lacked a proof in ${plural(counts['missing-proofs'], 'case')}.`
+        : `Not every proof reached all nodes. The run had ${doubleVotes}, and a node lacked a proof in ${counted(counts['missing-proofs'], 'case')}.`
     const summary = [
       `${percent(inTime)} of the votes reached their subnet within 4 s, and the slowest took ${slowestVote} s. ${proofs}`,
     ]

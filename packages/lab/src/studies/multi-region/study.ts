@@ -48,7 +48,7 @@ const LABELS = { cache: 'cache()', store: 'Replicated store', topic: 'Topic', sk
 const claims: readonly StudyClaim[] = [
   {
     id: 'staleness-bound',
-    text: 'With cache(), no read returns a product that was replaced more than maxStaleMs earlier, even in a partition',
+    text: 'With cache(), no read returns a product that was replaced longer ago than the limit on staleness, even in a partition',
     measure: 'cache-reads-beyond-bound',
     provenance: 'guarantee',
     band: { max: 0 },

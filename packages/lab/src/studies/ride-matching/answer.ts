@@ -2,7 +2,8 @@ import { counted, type Measured } from '../measured.ts'
 
 /** Answers the study's question. `hasCompared` says whether the run also simulated the two designs with fixed cells. */
 export function answer({ value, percent }: Measured, partitionSeconds: number, hasCompared: boolean): string[] {
-  const [wrong, twice] = [value('wrong-results'), value('double-assignments')]
+  const wrong = value('wrong-results')
+  const twice = value('double-assignments')
   const verdict =
     wrong + twice === 0
       ? `Yes, while the servers are connected: all ${value('searches')} searches were correct, and no driver was assigned to two rides at once.`

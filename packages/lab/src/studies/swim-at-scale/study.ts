@@ -42,7 +42,7 @@ export const study: Study<Parameter> = {
 
 async function run(context: StudyContext<Parameter>): Promise<StudyResult> {
   const { parameters, seed, checkpoint, progress } = context
-  const { nodes, layerNodes, loss, crashes, pauses, pauseSeconds, targetSeconds, speedUp } = parameters
+  const { nodes, layerNodes, loss, crashes, pauses, pauseSeconds, speedUp } = parameters
   const pausesMs = Array.from({ length: pauses }, (_, i) => (1000 * pauseSeconds * (i + 1)) / pauses)
   const setup: TrialSetup = { seed, nodes: layerNodes, loss, crashes, pausesMs, checkpoint }
 
