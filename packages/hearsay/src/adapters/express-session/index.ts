@@ -63,6 +63,7 @@ interface AnySession extends Partial<SessionData> {
   /** Only in `@fastify/session`. */
   isModified?(): boolean
   [LONG_ID]?: string
+  [METADATA]?: { readonly generation?: string }
 }
 
 const DAY_MS = 86_400_000
@@ -95,6 +96,8 @@ const GRACE_MS = 300_000
 const DRIFT_MS = 100
 /** If a session's id is too long for a key, the key is a hash, and the stored session has its id in this property. */
 const LONG_ID = 'hearsay:id'
+/** The property in which `@fastify/session` 11.2 keeps a session's generation. */
+const METADATA = '__fastifySessionMetadata'
 const MAX_COOKIE_IDS = 4096
 const RULES = { ttlMs: numbers(1, MAX_TTL_MS), disableTouch: 'boolean', timeoutMs: STORE_TIMEOUT } as const
 
@@ -371,11 +374,13 @@ export class SessionStore extends Store {
     if (current && stored) {
       const ttlMs = this.#ttlOf(session, lifeMs)
       const difference = differenceOf(stored.text, text)
-      // If this request has loaded the session and left it unmodified, other data comes from a concurrent request.
-      // Writing the session would undo that request's change.
-      const isOutdated = difference === 'data' && isUnmodified && (expected !== undefined || isFromCookie(session, id))
-      if (isOutdated || (difference === 'none' && !this.#isShortened(stored.endsAt, ttlMs)))
+      if (difference === 'none' && !this.#isShortened(stored.endsAt, ttlMs))
         return this.#renew(key, current, lifeMs, ttlMs)
+      // If this request has only read the session, other data comes from a concurrent request, whose save has also
+      // renewed the session. Writing the session would undo that request's change. After a save of its own, a request
+      // may have changes that `isModified()` misses.
+      const isLoaded = expected !== undefined || isFromCookie(session, id)
+      if (difference === 'data' && isLoaded && isUnmodified && !this.#stored.has(session)) return
     }
     const isSaved = await (lifeMs < 1 ? this.#destroy(key, prefix) : this.#write(id, session, text, lifeMs, prefix))
     if (!isSaved && expected !== undefined)
@@ -507,22 +512,21 @@ function parse(text: string): AnySession {
 }
 
 /**
- * Compares two versions of a session, as they are stored in the map. Returns `none` if they differ only in the times
- * that the frameworks update for each request. Returns `data` if they also differ in the application's data. Returns
- * `all` if the generation or an attribute of the cookie has changed.
+ * Compares two versions of a session, as they are stored in the map. Returns the first part that differs. The times
+ * that the frameworks update for each request do not count as a difference.
  */
-function differenceOf(before: string, after: string): 'none' | 'data' | 'all' {
+function differenceOf(before: string, after: string): 'generation' | 'data' | 'cookie' | 'none' {
   if (before === after) return 'none'
-  if (before.slice(0, before.indexOf('{')) !== after.slice(0, after.indexOf('{'))) return 'all'
-  const { cookie: oldCookie, ...oldData } = parse(before)
-  const { cookie, ...data } = parse(after)
+  if (before.slice(0, before.indexOf('{')) !== after.slice(0, after.indexOf('{'))) return 'generation'
+  const { cookie: oldCookie, [METADATA]: _oldMetadata, ...oldData } = parse(before)
+  const { cookie, [METADATA]: _metadata, ...data } = parse(after)
+  if (JSON.stringify(oldData) !== JSON.stringify(data)) return 'data'
   const isSameMaxAge = Math.abs((oldCookie?.originalMaxAge ?? 0) - (cookie?.originalMaxAge ?? 0)) <= DRIFT_MS
-  if (!isSameMaxAge || attributesOf(oldCookie) !== attributesOf(cookie)) return 'all'
-  return JSON.stringify(oldData) === JSON.stringify(data) ? 'none' : 'data'
+  return isSameMaxAge && attributesOf(oldCookie) === attributesOf(cookie) ? 'none' : 'cookie'
 }
 
 /** Returns a cookie's attributes as JSON. `expires` is one of them only if it is not computed from `maxAge`. */
-function attributesOf(cookie: AnySession['cookie']): string {
+function attributesOf(cookie: { readonly expires?: unknown; readonly originalMaxAge?: unknown } | undefined): string {
   const expires = typeof cookie?.originalMaxAge === 'number' ? undefined : cookie?.expires
   return JSON.stringify({ ...cookie, expires, originalExpires: undefined, originalMaxAge: undefined })
 }
@@ -564,7 +568,7 @@ function expiryOf({ cookie }: AnySession): number | undefined {
  * only the generation.
  */
 function generationOf(session: AnySession): string | undefined {
-  return (Reflect.get(session, '__fastifySessionMetadata') as { generation?: string } | undefined)?.generation
+  return session[METADATA]?.generation
 }
 
 /**

@@ -25,7 +25,8 @@ afterAll(() => Promise.all(closers.map(async (close) => close())))
 interface Session {
   user?: string
   visits?: number
-  cookie: { expires?: Date | null | undefined }
+  cookie: { expires?: Date | null | undefined; maxAge?: number | undefined }
+  save(callback: () => void): unknown
   destroy(callback: () => void): unknown
   regenerate(callback: () => void): unknown
 }
@@ -39,7 +40,14 @@ async function act(path: string, current: Session): Promise<string> {
   if (path === '/regenerate') await new Promise<void>((resolve) => current.regenerate(resolve))
   if (path === '/slow') current.visits = await duringSlow().then(() => 1)
   if (path === '/slow-read') await duringSlow()
-  if (path === '/rename') current.user = 'ravi'
+  if (path.startsWith('/rename')) current.user = 'ravi'
+  if (path === '/rename-and-remember') current.cookie.maxAge = 24 * HOUR_MS
+  if (path === '/change-while-saving') {
+    current.visits = 1
+    const saving = new Promise<void>((resolve) => current.save(resolve))
+    current.user = 'ravi'
+    await saving
+  }
   if (path === '/shorten') current.cookie.expires = new Date(Date.now() + 60_000)
   return current.user ?? 'nobody'
 }
@@ -103,10 +111,15 @@ describe.each(['express', 'fastify'] as const)('SessionStore with %s', (name) =>
     expect(await own.get(id)).toBe(saved)
   })
 
-  it('does not let a request that only reads undo a concurrent change', async () => {
+  it.each(['/rename', '/rename-and-remember'])('does not let a request that only reads undo %s', async (path) => {
     const get = await logIn(await SERVERS[name](store))
-    duringSlow = () => get('/rename')
+    duringSlow = () => get(path)
     expect([await get('/slow-read'), await get('/')]).toEqual(['asha', 'ravi'])
+  })
+
+  it('saves a change that a request makes while its own save is under way', async () => {
+    const get = await logIn(await SERVERS[name](store))
+    expect([await get('/change-while-saving'), await get('/')]).toEqual(['ravi', 'ravi'])
   })
 
   it.each(['a logout', 'clear()'])('does not let a running request undo %s', async (end) => {
