@@ -73,7 +73,7 @@ new Server({ adapter: createAdapter(node) }).attach(server, { destroyUpgrade: fa
 
 if (mode === 'fastify, stopped before listening') await stopSelf().then(() => once(node, 'close'))
 if (app === undefined) await once(server.listen(0, '127.0.0.1'), 'listening')
-else await app.listen({ host: mode === 'fastify' ? '127.0.0.1' : 'localhost', port: 0 })
+else await app.listen({ host: mode === 'fastify on localhost' ? 'localhost' : '127.0.0.1', port: 0 })
 console.log('port', (server.address() as AddressInfo).port)
 await counts.ready()
 for (let i = 0; state.size < 100; i++) if (counts.owns(`key-${i}`)) state.set(`key-${i}`, i)
