@@ -45,6 +45,8 @@ export interface SerfLayer extends Layer<SerfMessage> {
    * value is the Lamport time that the next message of that kind will carry.
    */
   readonly clocks: SerfClocks
+  /** @internal Whether the layer takes missed user events from push-pulls. */
+  recoversEvents: boolean
   /** The size of the largest message that fits in a packet, as measured by {@link sizeOf}. */
   readonly maxMessageBytes: number
   /** Sends queries and their responses. Most plugins use `context.use(serf()).query()` instead. */

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import type { HearsayNode, NodeOptions } from '../../index.ts'
+import type { HearsayNode } from '../../index.ts'
 import { virtualNetwork } from '../../testing/index.ts'
 
 function record(node: HearsayNode, seen: string[] = []): string[] {
@@ -127,7 +127,7 @@ describe('a node that restarts with a snapshot', () => {
 
 describe('a node with a slow listener', () => {
   /** Three members. Each event takes the member `slow` 50 ms, so a full event buffer takes it 25 seconds. */
-  async function cluster(options: NodeOptions = {}) {
+  async function cluster(options: { snapshot?: string } = {}) {
     const net = virtualNetwork({ seed: 1 })
     const a = await net.createNode({ name: 'a' })
     const b = await net.createNode({ name: 'b', join: 'a' })
@@ -143,7 +143,7 @@ describe('a node with a slow listener', () => {
   }
 
   /** Returns once `slow` has begun to deliver the 500 events that it missed in a partition. */
-  async function healed(options?: NodeOptions) {
+  async function healed(options: { snapshot?: string }) {
     const running = await cluster(options)
     const { net, a, b, slow, seen } = running
     const heal = net.partition([a, b], [slow])
@@ -196,6 +196,15 @@ describe('a node with a slow listener', () => {
       expect(seen.length).toBeLessThan(50)
       expect(slow.stats().dropped).toMatchObject({ ERR_OVERLOADED: names.length - seen.length })
     })
+  })
+
+  it('loses none of its own events if its listener is only a little slow, even if it closes at once', async () => {
+    const net = virtualNetwork()
+    const node = await net.createNode()
+    const seen = record(node.on('event', () => net.block(node, 0.01)))
+    for (let i = 0; i < 6000; i++) node.sendEvent(`e${i}`)
+    await net.settle(node.close())
+    expect(seen).toHaveLength(6000)
   })
 
   it('limits the backlog of its own events', async () => {

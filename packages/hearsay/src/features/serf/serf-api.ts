@@ -96,7 +96,12 @@ export interface UserEventDelivery {
 
 /** Options for `node.sendEvent()`. */
 export interface SendOptions {
-  /** Whether receivers may drop this event in favor of a newer event with the same name. Default: `false`. */
+  /**
+   * Whether receivers may drop this event in favor of a newer event with the same name. Default: `false`.
+   *
+   * A member that has missed the event gets it later without this flag, because Serf's format for missed events has no
+   * room for it. The event can then arrive after a newer one. If the latest event must win, compare their `ltime`.
+   */
   readonly coalesce?: boolean
 }
 
