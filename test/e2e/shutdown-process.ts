@@ -65,16 +65,18 @@ server.on(
 if (app === undefined) handleShutdown(node, { ...options, server: mode === 'discovered' ? undefined : server })
 else {
   await app.register(fastifyHearsay, { node, ...options })
-  if (mode === 'fastify, stopped while loading') await app.register(() => stopSelf().then(() => sleep(50)))
   app.addContentTypeParser('*', (_request, _body, done) => done(null))
   app.all('/', (request, reply) => echo(request.raw, reply.hijack().raw))
 }
 new Server({ adapter: createAdapter(node) }).attach(server, { destroyUpgrade: false })
 
+if (mode === 'fastify, stopped while loading') await app?.register(() => stopSelf().then(() => sleep(50)))
 if (mode === 'fastify, stopped before listening') await stopSelf().then(() => once(node, 'close'))
 if (app === undefined) await once(server.listen(0, '127.0.0.1'), 'listening')
 else await app.listen({ host: mode === 'fastify on localhost' ? 'localhost' : '127.0.0.1', port: 0 })
 console.log('port', (server.address() as AddressInfo).port)
-await counts.ready()
-for (let i = 0; state.size < 100; i++) if (counts.owns(`key-${i}`)) state.set(`key-${i}`, i)
-console.log('ready')
+if (mode?.includes('stopped') !== true) {
+  await counts.ready()
+  for (let i = 0; state.size < 100; i++) if (counts.owns(`key-${i}`)) state.set(`key-${i}`, i)
+  console.log('ready')
+}
