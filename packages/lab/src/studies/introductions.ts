@@ -30,7 +30,7 @@ export const INTRODUCTIONS: Readonly<Record<string, Introduction>> = {
       'lost-one-writes':
         'A write is lost if all of its copies are in the region that fails, so the claim needs the level "two-regions".',
       'detection-p99-s':
-        'The default threshold waits for about 18 heartbeat intervals, so the figure needs faster gossip or a lower threshold.',
+        'Each step of the threshold adds about 2.3 heartbeat intervals of waiting, so the default of 8 waits for about 18 intervals. The news of each heartbeat also needs several rounds to spread. The claimed time therefore needs faster gossip or a lower threshold.',
       'messages-per-node-per-s':
         'A gossip exchange has three messages, and a node starts little more than one exchange per second. The protocol does not need as many messages as the report says.',
       'sketch-read-only-share':
@@ -112,7 +112,7 @@ export const INTRODUCTIONS: Readonly<Record<string, Introduction>> = {
   },
   'object-repair': {
     system:
-      'An S3-like object store keeps a copy of a bucket (a collection of files, called objects) in each region, and repairs the copies in the background. We lose, corrupt, delete and overwrite objects in single regions, and write some objects in two regions at once.',
+      'An S3-like object store keeps a copy of a bucket (a collection of files, called objects) in each region, and repairs the copies in the background. The run damages the copies: it makes objects vanish, corrupts them, deletes them and overwrites them, each in only one region. It also writes some objects in two regions at the same time.',
     setup:
       'Our design gives each object a version vector, which counts the writes of each region, and so shows without a clock which version is newer or whether two writes were concurrent. Checksums reveal corruption, and deletions are recorded. Two regions compare short summaries of their buckets to find the objects that differ. In the baseline, regions exchange a full listing of their objects, and copy the version with the latest timestamp.',
     plot: 'Wrong copies after the repair',

@@ -23,6 +23,6 @@ export function answer(
     `${opening} When ${failed} of the ${nodes} shops failed, ${percent('failures-unsold-share')} of the ${units} units stayed unsold. ${oversold === 0 ? 'No unit was' : counted(oversold, 'unit was', 'units were')} oversold.`,
     `${clocks} By those clocks, ${Math.round(value('wall-clock-on-time-share') * nodes)} of the ${nodes} shops would have opened within 100 ms. We ran the sale twice, without and with failures, and timed ${openings} openings of shops that did not fail. With the baseline’s countdown, ${Math.round(value('sketch-on-time-share') * openings)} of them (${percent('sketch-on-time-share')}) were within 100 ms.`,
     `Without failures, our shops left ${percent('unsold-share')} of the stock unsold, and the baseline left ${percent('sketch-unsold-share')}.${isQuotaWorse ? ' The forecast is imperfect, so with fixed quotas some shops sell out while others have units left.' : ''}`,
-    `With failures, the baseline left ${percent('sketch-failures-unsold-share')} unsold, against our ${percent('failures-unsold-share')}. In the baseline, nobody can sell the rest of a failed shop’s quota. It oversold ${counted(value('sketch-oversold-units'), 'unit')}.`,
+    `With failures, the baseline left ${percent('sketch-failures-unsold-share')} unsold, against our ${percent('failures-unsold-share')}. In the baseline, nobody can sell the rest of a failed shop’s quota. The baseline oversold ${counted(value('sketch-oversold-units'), 'unit')}.`,
   ]
 }

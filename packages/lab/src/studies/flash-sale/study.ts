@@ -22,7 +22,7 @@ const claims: readonly StudyClaim[] = [
   },
   {
     id: 'start-within-bound',
-    text: 'Without failures, every shop opens within the error bounds that its clock and the announcer report.',
+    text: 'Cluster time comes with an estimate of its own error. Without failures, no shop misses the opening by more than that estimate allows.',
     measure: 'outside-bound-nodes',
     provenance: 'guarantee',
     band: { max: 0 },

@@ -49,7 +49,7 @@ export function answer(measured: Measured): string[] {
       : []),
     ...(isIntervalCheap
       ? [
-          'The short interval costs flooding almost nothing here, because the model forwards every update at either interval. A real node that waits 60 s can skip an update that a newer one has replaced. The model leaves that saving out.',
+          'Flooding every 5 s needs hardly more bytes here, because the model forwards every update at either interval. A real node that waits 60 s can skip an update that a newer one has replaced. The model leaves that saving out.',
         ]
       : []),
   ]

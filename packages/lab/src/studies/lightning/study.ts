@@ -52,7 +52,7 @@ export const study: Study<keyof Context['parameters']> = {
       'unsourced',
       'staggered-p95-s',
       { max: 60 },
-      'that updates spread in 30 to 60 s. We test that figure on the time within which flooding every 60 s makes 95% of its deliveries',
+      'that updates spread in 30 to 60 s. We test that figure on flooding every 60 s, and take the 95th percentile of the delay',
     ),
   ],
   memoryBytes: ({ nodes, layerNodes, updateRate, durationS }) =>

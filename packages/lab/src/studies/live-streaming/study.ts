@@ -251,9 +251,9 @@ export const study: Study<Parameter> = {
     ),
     never(
       'foreign-reports',
-      'An aggregate contains only reports from the cell that the viewer is in, also after a move.',
+      'A viewer uses only the speed reports from its own cell, also after it has moved to another cell.',
     ),
-    never('uninformed-viewers', 'Every viewer receives aggregates of its cell.'),
+    never('uninformed-viewers', 'Every viewer receives the speed reports of its cell.'),
     {
       id: 'no-gain',
       text: 'At the same bitrate, gossip changes the time spent rebuffering by less than one percentage point.',
@@ -277,7 +277,7 @@ export const study: Study<Parameter> = {
     },
     {
       id: 'mean-is-optimal',
-      text: 'An unsourced report claims that the mean throughput of nearby viewers gives the best quality. We test that by how many percentage points more of their time the baseline’s viewers stall than viewers that decide alone.',
+      text: 'An unsourced report claims that the mean throughput of nearby viewers gives the best quality. The baseline follows that mean, so its viewers should stall no more than viewers that decide alone. We measure how much more of their time they stall, in percentage points.',
       measure: 'sketch-extra-rebuffering-points',
       provenance: 'unsourced',
       band: { max: 0 },

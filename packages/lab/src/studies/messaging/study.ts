@@ -94,7 +94,7 @@ export const study: Study<Parameter> = {
       'unsourced',
       'within-2-s-share',
       { min: 0.95 },
-      'that messages arrive within 2 s even at the peak. We test that by the share that arrives so soon, among the messages for phones that are switched on.',
+      'that messages arrive within 2 s even at the peak. We take the messages for phones that are switched on, and measure the share that arrives within 2 s.',
     ),
   ],
   memoryBytes: ({ nodes, phones, rate, peak, peakMs }) =>

@@ -48,21 +48,21 @@ const LABELS = { cache: 'cache()', store: 'Replicated store', topic: 'Topic', sk
 const claims: readonly StudyClaim[] = [
   {
     id: 'staleness-bound',
-    text: 'With cache(), no read returns a product that was replaced longer ago than the limit on staleness, even in a partition',
+    text: 'hearsay’s cache never returns a row that has been out of date for longer than its limit on staleness, even in a partition',
     measure: 'cache-reads-beyond-bound',
     provenance: 'guarantee',
     band: { max: 0 },
   },
   {
     id: 'all-changes-arrive',
-    text: 'With cache(), the store and a topic, every change reaches every server',
+    text: 'In each of the three designs that use hearsay, every change reaches every server',
     measure: 'missed-arrivals',
     provenance: 'guarantee',
     band: { max: 0 },
   },
   {
     id: 'copies-converge',
-    text: 'After the partition, every cache() and every replica of the store has the database’s latest versions',
+    text: 'After the partition, every copy of hearsay’s cache and every replica of the store has the database’s latest versions',
     measure: 'stale-after-healing',
     provenance: 'guarantee',
     band: { max: 0 },

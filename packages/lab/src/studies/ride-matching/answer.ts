@@ -18,7 +18,7 @@ export function answer({ value, percent }: Measured, partitionSeconds: number, h
   const load = (design: string): string =>
     `the busiest server handled ${value(`${design}-busiest-per-s`).toFixed()} requests per second, ${value(`${design}-imbalance`).toFixed(1)} times the mean of ${mean(design).toFixed()}`
   const comparison = (): string[] => [
-    `If cells are never split or moved, but the search is the same as ours, ${load('fixed')}.`,
+    `We also ran a third design, which searches like ours but never splits or moves a cell. There, ${load('fixed')}.`,
     `With the baseline, ${load('sketch')}.${mean('sketch') < Math.min(mean('fixed'), mean('adaptive')) ? ' Its mean is the lowest because a search asks only one cell.' : ''} ${percent('sketch-wrong-share', 0)} of its searches for a driver were wrong.`,
   ]
   return [

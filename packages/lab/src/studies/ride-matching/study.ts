@@ -42,7 +42,12 @@ export const study: Study<Parameter> = {
     claim('guarantee', 'double-assignments', { max: 0 }, 'In a connected cluster, no driver is assigned twice'),
     claim('guarantee', 'failed-requests', { max: 0 }, 'No request fails because of a split, move, join or leave'),
     claim('guarantee', 'matched-rides', { min: 1 }, 'Rides were matched'),
-    claim('guarantee', 'healing-timeouts', { max: 0 }, 'After the partition, all servers form one ring again'),
+    claim(
+      'guarantee',
+      'healing-timeouts',
+      { max: 0 },
+      'After the partition, all servers agree again on which server owns each cell',
+    ),
     claim('pilot', 'split-cells', { min: 1 }, 'Hot cells are split'),
     { ...claim('pilot', 'imbalance-ratio', { max: 0.8 }, 'Splits and moves even out the load'), needs: 'simulation' },
     claim('pilot', 'partition-double-assignments', { min: 1 }, 'Both sides of a partition assign the same drivers'),

@@ -47,7 +47,7 @@ export function answer(measured: Measured, conditions: Conditions): string[] {
   const isPlainCheapest = SETTINGS.every((name) => name === 'sketch' || bytes(name) > bytes('sketch'))
   return [
     conclude(measured),
-    `Each setting ran on ${layerNodes} nodes. First ${counted(crashes, 'node')} crashed, and then ${counted(pausesMs.length, 'other node')} paused, for ${listed(pausesMs.map(seconds))}. So few pauses show which lengths a setting survives, but not how often it would be wrong in production.`,
+    `Each setting ran on ${layerNodes} nodes. First ${counted(crashes, 'node')} crashed, and then ${counted(pausesMs.length, 'other node')} paused, for ${listed(pausesMs.map(seconds))}. These pauses show which lengths a setting survives. They are too few to show how often it would be wrong in production.`,
     ...SETTINGS.map(
       (name) =>
         `The setting "${LABELS[name]}" ${descriptions[name]}. It detected a crash in ${rough(`${name}-detection-mean-s`)} s, declared ${counted(value(`${name}-false-deaths`), 'live node')} dead, and sent ${bytes(name)} bytes per node per second.`,

@@ -4,7 +4,7 @@ import type { StudyClaim } from '../study.ts'
 export const claims: readonly StudyClaim[] = [
   {
     id: 'crashes-detected',
-    text: 'With every setting other than plain SWIM, every survivor detects every crash',
+    text: 'Every survivor detects every crash. Plain SWIM cannot promise that, because it never repairs a missed update, so it is not checked',
     measure: 'undetected-crashes',
     provenance: 'guarantee',
     band: { max: 0 },
