@@ -125,6 +125,11 @@ export class SessionStore extends Store {
    * new.
    */
   readonly #stored = new WeakMap<object, Stored>()
+  /**
+   * The session objects that have been passed to a save. Fastify's `isModified()` is reliable only before the first
+   * save, because it misses the changes that a request makes while a save is under way.
+   */
+  readonly #saved = new WeakSet<object>()
   /** When a cookie names an unknown session, express-session generates a new id. Maps that id to the cookie's id. */
   readonly #cookieIds = new BoundedMap<string, string>(MAX_COOKIE_IDS)
   /** The time at which express-session created each new session, on the clock that the map's members share. */
@@ -355,6 +360,8 @@ export class SessionStore extends Store {
   /** @param expected - The generation that the stored session must have. */
   async #save(id: string, session: AnySession, expected?: string): Promise<void> {
     const key = keyOf(id)
+    const isFirstSave = !this.#saved.has(session)
+    this.#saved.add(session)
     const missed = this.#missed.getStore()
     // The request's cookie names a session that could not be found, and the response will replace that cookie. Destroy
     // the old session, because the request may be a logout through `regenerate()`.
@@ -377,10 +384,9 @@ export class SessionStore extends Store {
       if (difference === 'none' && !this.#isShortened(stored.endsAt, ttlMs))
         return this.#renew(key, current, lifeMs, ttlMs)
       // If this request has only read the session, other data comes from a concurrent request, whose save has also
-      // renewed the session. Writing the session would undo that request's change. After a save of its own, a request
-      // may have changes that `isModified()` misses.
+      // renewed the session. Writing the session would undo that request's change.
       const isLoaded = expected !== undefined || isFromCookie(session, id)
-      if (difference === 'data' && isLoaded && isUnmodified && !this.#stored.has(session)) return
+      if (difference === 'data' && isLoaded && isUnmodified && isFirstSave) return
     }
     const isSaved = await (lifeMs < 1 ? this.#destroy(key, prefix) : this.#write(id, session, text, lifeMs, prefix))
     if (!isSaved && expected !== undefined)

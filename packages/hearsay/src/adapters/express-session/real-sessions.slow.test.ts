@@ -42,8 +42,8 @@ async function act(path: string, current: Session): Promise<string> {
   if (path === '/slow-read') await duringSlow()
   if (path.startsWith('/rename')) current.user = 'ravi'
   if (path === '/rename-and-remember') current.cookie.maxAge = 24 * HOUR_MS
-  if (path === '/change-while-saving') {
-    current.visits = 1
+  if (path.startsWith('/change-while-saving')) {
+    if (path.endsWith('-a-change')) current.visits = 1
     const saving = new Promise<void>((resolve) => current.save(resolve))
     current.user = 'ravi'
     await saving
@@ -117,9 +117,9 @@ describe.each(['express', 'fastify'] as const)('SessionStore with %s', (name) =>
     expect([await get('/slow-read'), await get('/')]).toEqual(['asha', 'ravi'])
   })
 
-  it('saves a change that a request makes while its own save is under way', async () => {
+  it.each(['a-change', 'no-change'])('keeps a change that a request makes while it is saving %s', async (kind) => {
     const get = await logIn(await SERVERS[name](store))
-    expect([await get('/change-while-saving'), await get('/')]).toEqual(['ravi', 'ravi'])
+    expect([await get(`/change-while-saving-${kind}`), await get('/')]).toEqual(['ravi', 'ravi'])
   })
 
   it.each(['a logout', 'clear()'])('does not let a running request undo %s', async (end) => {
