@@ -1,7 +1,7 @@
 # The same storm runs twice: first without storm control, and then with it.
 # Three nodes each send 1,000 user events in a second, but a node can handle only 20 per second.
 #
-# Without storm control, probes wait behind the events, so running nodes are suspected and declared failed.
+# Without storm control, probes wait behind the events, so running nodes are suspected of having failed.
 # With storm control, the nodes answer probes first and report the overload. No node is suspected.
 #
 # User events are best effort, and both runs lose most of them. Topics slow the sender down instead: see topic-burst.yaml.

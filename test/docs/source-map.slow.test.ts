@@ -101,7 +101,7 @@ describe.concurrent('the source map', () => {
     const partition = await run('hearsay-lab sim run examples/partition.yaml')
     expect(partition.stdout).toContain('have every write\t5 nodes\nrejected writes\t1 ')
     const storm = await run('hearsay-lab sim run examples/storm.yaml')
-    expect(storm.stdout).toMatch(/^false failures\t[1-9]\d* times?\t0 times$/m)
+    expect(storm.stdout).toMatch(/^false suspicions\t[1-9]\d* times?\t0 times\nfalse failures\t.*\t0 times$/m)
     const burst = await run('hearsay-lab sim run examples/topic-burst.yaml')
     expect(burst.stdout).toMatch(/^have every message\t5 [^]*^false suspicions\t0 /m)
   })
