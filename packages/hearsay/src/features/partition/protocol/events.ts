@@ -3,8 +3,8 @@ import type { LayerEvent } from '../../../core/event.ts'
 import type { InputRejectedEvent } from '../../../core/ports.ts'
 
 /**
- * A node's quorum status. The status is `forming` until the first configuration is agreed. After that, it is `majority`
- * while the node can reach more than half of the members, and `minority` otherwise.
+ * A node's quorum status. The status is `forming` until the node has learned who the voters are, and which of them it
+ * can reach. After that, it is `majority` while the node can reach more than half of them, and `minority` otherwise.
  */
 export type QuorumStatus = 'forming' | 'majority' | 'minority'
 

@@ -80,6 +80,17 @@ describe('PartitionGuard', () => {
     expect(layer.view).toMatchObject({ quorumStatus: 'minority', members: 2, missing: [B] })
   })
 
+  it('waits for the heartbeats of voters that it has just learned of, but not forever', () => {
+    const [layer, env] = guard({ expected: 3, policy: 'read-only-minority' })
+    env.advance(layer, 60_000)
+    const agreed = { id: 1, number: 1, members: [7, 8, 9] }
+    layer.onMessage(B, configurations({ sightings: sightings().sightings, agreed }))
+    env.advance(layer, 3000)
+    expect([layer.view.quorumStatus, layer.mayWrite]).toEqual(['forming', false])
+    env.advance(layer, 4000)
+    expect([layer.view.quorumStatus, layer.mayWrite]).toEqual(['minority', false])
+  })
+
   it('keeps its majority when newcomers crash right after they have appeared', () => {
     const [layer, env] = guard()
     env.advance(layer, FORMED_MS)

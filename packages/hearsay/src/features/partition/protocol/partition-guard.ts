@@ -673,7 +673,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
       .filter((instanceId) => !instances.has(instanceId))
       .flatMap((instanceId) => this.#table.record(instanceId)?.peer ?? [])
     const view = {
-      quorumStatus: this.#quorumStatus(now),
+      quorumStatus: this.#quorumStatus(now, missing),
       members: remaining.length,
       missing,
       brokenLinks: findBrokenLinks(this.#present),
@@ -702,11 +702,15 @@ export class PartitionGuard implements Layer<PartitionMessage> {
 
   /**
    * Returns the quorum status. Losing the majority takes effect immediately; regaining it takes effect after
-   * `settleMs`.
+   * `settleMs`. A new node can learn who the voters are before it has received their heartbeats. Unless it knows that a
+   * voter is missing, it waits `settleMs` for them before it reports a minority.
    */
-  #quorumStatus(now: number): QuorumStatus {
+  #quorumStatus(now: number, missing: readonly PeerId[]): QuorumStatus {
+    const { settleMs } = this.#options
     if (this.#agreement.agreed.number === 0) return 'forming'
-    return now - this.#majoritySince >= this.#options.settleMs ? 'majority' : 'minority'
+    if (now - this.#majoritySince >= settleMs) return 'majority'
+    const isNew = this.#view.quorumStatus === 'forming'
+    return isNew && missing.length === 0 && now - this.#changedAt < settleMs ? 'forming' : 'minority'
   }
 
   #emitLinkChanges(before: readonly BrokenLink<PeerId>[], after: readonly BrokenLink<PeerId>[]): void {

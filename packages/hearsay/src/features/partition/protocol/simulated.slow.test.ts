@@ -76,6 +76,24 @@ describe('a cluster that scales down', () => {
   })
 })
 
+describe('a rolling restart', () => {
+  it.each(range(1, 11))('lets no new node report a minority, seed %i', (seed) => {
+    const cluster = formed(5, { seed })
+    for (const node of range(0, 5)) {
+      cluster.guards[node]?.handOver()
+      expect(cluster.sim.runUntil(() => cluster.guards[node]?.isDepartureConfirmed === true, 20_000, 50)).toBe(true)
+      cluster.sim.nodes[node]?.crash()
+      cluster.events[node] = []
+      cluster.sim.nodes[node]?.restart(cluster.createLayer)
+      cluster.sim.run(15_000)
+      const statuses = cluster.events[node].flatMap((event) =>
+        event.type === 'partition' ? event.view.quorumStatus : [],
+      )
+      expect(statuses).toEqual(['majority'])
+    }
+  })
+})
+
 describe('a broken link between reachable members', () => {
   it('is reported with its direction and does not affect the majority', () => {
     const cluster = formed(5, { network: { loss: 0.05 } })
