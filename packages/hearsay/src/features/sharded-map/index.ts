@@ -93,7 +93,9 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
           ? RETRY
           : service.serve(key, batch, from, unpackTraceContext(trace || undefined), later)
       }
-      const connections = new Connections(context, serve)
+      const connections = new Connections(context, (request, from, later) =>
+        maps.get(request.map)?.holder.shards.mayServe(from) === false ? RETRY : serve(request, from, later),
+      )
       for (const type of REPLICATION_EVENTS)
         replication.on(type, (event) => maps.get(event.ring.slice(MAP_PREFIX.length))?.holder.onEvent(event))
       context.hook('close', async () => void (await closing))

@@ -189,6 +189,30 @@ describe('a sharded map', () => {
     expect(sums.toSorted((a, b) => a - b)).toEqual(Array.from({ length: 9000 }, (_, i) => i + 1))
   })
 
+  describe.each(['an old member', 'a member that has started meanwhile'])('with %s as its only client', (client) => {
+    it.each([1, 2, 3])('reads no old value and loses no write while a partition heals, seed %i', async (seed) => {
+      const { net, members, add, all } = await start(4, {}, seed, { latency: 2 })
+      const [cutOff, other] = members
+      await all((key) => other.map.set(key, 0))
+      net.partition([cutOff.node], nodesOf(members.slice(1)))
+      await net.advance(20_000)
+      const { map, node } = client === 'an old member' ? other : await add({}, { join: other.node.address })
+      net.partition([cutOff.node], [node])
+      await all((key) => map.increment(key))
+      const stop = new AbortController()
+      const wrongKeys = KEYS.slice(0, 20).map(async (key) => {
+        for (let count = 1; !stop.signal.aborted; await net.sleep(5))
+          if ((await map.get(key)) !== count || (await map.increment(key)).value !== ++count) return key
+        return []
+      })
+      net.heal()
+      await net.until(() => cutOff.node.member(node.name)?.status === 'alive')
+      await net.advance(3000)
+      stop.abort()
+      expect((await net.settle(Promise.all(wrongKeys))).flat()).toEqual([])
+    })
+  })
+
   it('serves two thirds of the reads of three members without a message', async () => {
     const { net, members, all } = await start(3)
     await all((key) => members[0].map.set(key, 1))

@@ -45,6 +45,12 @@ export interface ReplicatedShards {
   readonly eviction: Pick<Eviction, 'counts' | 'limitTombstones'>
   availabilityOf(id: number): Availability
   /**
+   * Returns whether this node may answer the requests of another member. After a failure, a member that appears may
+   * come from the other side of a partition, and have seen writes that this node lacks. It must wait until this node
+   * has collected the copies of that side. Otherwise it could read an old value, and write it back as the later change.
+   */
+  mayServe(member: string): boolean
+  /**
    * Returns a key's entry, or undefined if the key has none. Returns false if this node cannot answer at once.
    * @param allowsPending - Whether the entry may come from a write that is not on all holders yet.
    */

@@ -289,6 +289,10 @@ export class Replication implements ReplicatedShards {
     return this.#change.isBlocked ? 'unavailable' : this.primary.availabilityOf(id)
   }
 
+  mayServe(member: string): boolean {
+    return !this.mayBeSplit || this.primary.hasCollectedFrom(member)
+  }
+
   read(id: number, key: string, allowsPending: boolean): Entry | undefined | false {
     const isOwner = this.#prepare(id)
     if (!isOwner && !this.isReadable(id, allowsPending)) return false
