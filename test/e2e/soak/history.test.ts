@@ -26,6 +26,9 @@ const aborted = (server: string, line: string): Partial<History> => ({
   warnings: [{ server, at: 2000, code: 'ERR_SINGLETON_FAILED', member: '', line }],
   ...during('long pause'),
 })
+const keysLost = (server: string): Partial<History> => ({
+  warnings: [{ server, at: 2000, code: 'ERR_KEYS_LOST', member: '', line: '' }],
+})
 const gaveUp = (member: string, time: number): Partial<History> => ({
   warnings: [
     {
@@ -71,6 +74,8 @@ describe('the judge of the soak', () => {
     ],
     ['unexplained warning', aborted('a', 'the process had paused')],
     ['unexplained warning', aborted('b', 'the task threw')],
+    ['unexplained warning', { ...keysLost('a'), ...during('partition of a shop') }],
+    ['unexplained warning', { ...keysLost('b'), ...during('long pause') }],
     ['unexplained warning', gaveUp('c', 302_000)],
     ['unexplained warning', gaveUp('b', 200_000)],
     ['growth', samples({ heap: 2e5 })],
@@ -87,6 +92,7 @@ describe('the judge of the soak', () => {
     { invalidations: [at(1, 2)], reads: [at(10, 1)] },
     { ...conflict, ...during('long pause') },
     aborted('b', 'the process had paused'),
+    { ...keysLost('b'), ...during('partition of a shop') },
     gaveUp('b', 302_000),
   ])('accepts what the guarantees allow', (history) => {
     expect(judge({ ...empty, ...samples({}), ...history })).toEqual([])

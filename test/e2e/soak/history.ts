@@ -180,6 +180,9 @@ function* judgeWarnings(history: History): Iterable<string> {
     if (SUSPICIONS.has(code) && (isStarting || faultsBetween(history, FAULTS, at, at).length > 0)) continue
     const isPaused = faultsBetween(history, ['long pause'], at, at).some(({ victim }) => victim === server)
     if (isPaused && code === 'ERR_SINGLETON_FAILED' && line.includes('the process had paused')) continue
+    // A shop that is cut off serves the keys that only the other shops have as empty. No other shop may lose keys.
+    const isCutOff = faultsBetween(history, ['partition of a shop'], at, at).some(({ victim }) => victim === server)
+    if (isCutOff && code === 'ERR_KEYS_LOST') continue
     const kills = faultsBetween(history, ['kill of a shop'], at - FAILED_TIMEOUT_MS - 30_000, at - FAILED_TIMEOUT_MS)
     if (kills.some(({ victim }) => line.includes(`the caches have stopped waiting for ${victim}:`))) continue
     const faults = faultsBetween(history, EXPLAINED[code] ?? [], causedAt, causedAt)
