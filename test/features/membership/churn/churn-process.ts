@@ -43,7 +43,10 @@ const WAVE_PAUSE_MS = 35_000
 const TOPIC = 'jobs'
 /** With a small table of instances, which the run overflows many times. */
 const PARTITION = { expected: 2, maxMembers: 32 }
-/** One in this many whole nodes gets a new machine, which the virtual network keeps so that it can be restarted. */
+/**
+ * During the warm-up, one in this many whole nodes gets a new machine. Later nodes reuse machines, because the virtual
+ * network keeps about 10 KiB for each machine, which would count as growth of the long-lived nodes.
+ */
 const NEW_MACHINE_EVERY = 10
 
 async function run(plan: ChurnPlan, progress: (text: string) => void): Promise<ChurnResult> {
@@ -80,7 +83,7 @@ async function run(plan: ChurnPlan, progress: (text: string) => void): Promise<C
     await net.advance(WAVE_PAUSE_MS)
     forgetCrashedHalf(source)
     for (let i = 0; i < plan.realPerWave; i++) {
-      await jobs.start(`job-${++names}`)
+      await jobs.start(`job-${++names}`, names <= plan.warmUpNames)
       await net.advance(500)
     }
     if (names % 10_000 === 0) {
@@ -137,14 +140,14 @@ class Jobs {
     this.#join = join
   }
 
-  async start(name: string): Promise<void> {
+  async start(name: string, isWarmUp: boolean): Promise<void> {
     const net = this.#net
     const number = this.started++
     const crashes = number % 3 === 0
     const options = { name, join: this.#join, partition: PARTITION }
     const previous = this.#stopped.shift()
     const node =
-      previous === undefined || number % NEW_MACHINE_EVERY === 0
+      previous === undefined || (isWarmUp && number % NEW_MACHINE_EVERY === 0)
         ? await net.createNode(options)
         : await net.replace(previous, { ...options, keepAddress: true })
     void (async () => {
