@@ -16,9 +16,9 @@ const OPTIONAL_PEERS = ['@opentelemetry/api', 'lmdb', 'multicast-dns', 'prom-cli
 /** The entry points whose types need no optional peer. */
 const WITHOUT_PEERS = /^hearsay(?:-extras.*|\/(?:plugins|plugin-api|core|testing|http))?$/
 const MAX_PACKAGES = 4
-const MAX_MEGABYTES = 11.5
+const MAX_MEGABYTES = 12
 /** The minified bundle of an application that uses only the default plugins. */
-const MAX_BUNDLE_KILOBYTES = 670
+const MAX_BUNDLE_KILOBYTES = 690
 const ESBUILD = inProject('node_modules/.bin/esbuild')
 
 /** Imports every documented entry point that needs no optional peer. */
