@@ -309,7 +309,8 @@ export class MapClient {
     request.attempts.push(attempt)
     if (member === ownership.self.name) return this.#serveLocally(request, attempt)
     const trace = packTraceContext(first.trace) ?? ''
-    const message = { map: this.#service.name, key, trace, batch: encodeBatch(request) }
+    const needsMerge = this.#holder.shards.hasRunWithout(member)
+    const message = { map: this.#service.name, key, trace, needsMerge, batch: encodeBatch(request) }
     attempt.ticket = this.#connections.send(
       member,
       message,

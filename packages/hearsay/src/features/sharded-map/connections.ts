@@ -104,7 +104,7 @@ export class Connections {
    */
   send(
     member: string,
-    { map, key, trace, batch }: Omit<KeyRequest, 'id'>,
+    { map, key, trace, needsMerge, batch }: Omit<KeyRequest, 'id'>,
     isPrompt: boolean,
     attempt: Attempt,
   ): Ticket {
@@ -112,7 +112,7 @@ export class Connections {
     if (connection === undefined || connection.queuedBytes > MAX_QUEUED_BYTES.send) return 0
     const id = ++this.#lastId
     connection.attempts.set(id, attempt)
-    this.#messageFor(connection, key.length + batch.length).requests.push({ id, map, key, trace, batch })
+    this.#messageFor(connection, key.length + batch.length).requests.push({ id, map, key, trace, needsMerge, batch })
     if (isPrompt) {
       connection.promptId = id
       connection.silentSince = Math.min(connection.silentSince, this.#context.host.now())

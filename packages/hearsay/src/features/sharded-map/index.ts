@@ -79,7 +79,7 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
       let mapsWithDefault = 0
       const defaultMaxBytes = (): number =>
         Math.min(MAX_DEFAULT_BYTES, (HEAP_SHARE * context.host.maxHeapBytes) / Math.max(1, mapsWithDefault))
-      const serve: Serve = ({ map, key, trace, batch: bytes }, from, later) => {
+      const serve: Serve = ({ map, key, trace, needsMerge, batch: bytes }, from, later) => {
         let batch: Batch
         try {
           batch = readBatch(new ByteReader(bytes))
@@ -88,14 +88,11 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
           context.countDrop('ERR_OUT_OF_RANGE')
           return RETRY
         }
-        const service = maps.get(map)?.service
-        return service === undefined
-          ? RETRY
-          : service.serve(key, batch, from, unpackTraceContext(trace || undefined), later)
+        const open = maps.get(map)
+        if (open === undefined || (needsMerge && !open.holder.shards.hasCollectedWith(from))) return RETRY
+        return open.service.serve(key, batch, from, unpackTraceContext(trace || undefined), later)
       }
-      const connections = new Connections(context, (request, from, later) =>
-        maps.get(request.map)?.holder.shards.mayServe(from) === false ? RETRY : serve(request, from, later),
-      )
+      const connections = new Connections(context, serve)
       for (const type of REPLICATION_EVENTS)
         replication.on(type, (event) => maps.get(event.ring.slice(MAP_PREFIX.length))?.holder.onEvent(event))
       context.hook('close', async () => void (await closing))
@@ -113,6 +110,7 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
           map: reader.text('a map name'),
           key: reader.text('a key'),
           trace: '',
+          needsMerge: false,
           batch: reader.rest(),
         }
         const { status, body } = await new Promise<Reply>((resolve) => {

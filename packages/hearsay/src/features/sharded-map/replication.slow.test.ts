@@ -7,6 +7,7 @@ import { VirtualHost } from '../../testing/virtual-host.ts'
 import { VirtualSocket } from '../../testing/virtual-tcp.ts'
 import { ViewRecords } from '../partition/protocol/view-records.ts'
 import { Connections } from './connections.ts'
+import { shardedMap } from './index.ts'
 import { History } from './protocol/history.ts'
 import { Link } from './protocol/link.ts'
 import { Primary } from './protocol/primary.ts'
@@ -211,6 +212,38 @@ describe('a sharded map', () => {
       stop.abort()
       expect((await net.settle(Promise.all(wrongKeys))).flat()).toEqual([])
     })
+  })
+
+  it.each([1, 2, 3])('reads no key as empty while two separate clusters merge, seed %i', async (seed) => {
+    const { net, members, add, all } = await start(3, {}, seed, { latency: 2 })
+    const [{ node, map }] = members
+    await all((key) => map.set(key, 1))
+    const other = await add({}, { join: [] })
+    await net.settle(other.map.ready())
+    const stop = new AbortController()
+    const wrongKeys = KEYS.slice(0, 20).map(async (key) => {
+      for (; !stop.signal.aborted; await net.sleep(2)) if ((await map.get(key)) !== 1) return key
+      return []
+    })
+    await net.settle(other.node.join([node.address]))
+    await net.advance(3000)
+    stop.abort()
+    expect((await net.settle(Promise.all(wrongKeys))).flat()).toEqual([])
+  })
+
+  it('serves a new member after a crash, although a member without keys is slow', async () => {
+    const { net, members, add, all } = await start(3)
+    const slow = await add({ weight: 0 })
+    await all((key) => members[0].map.set(key, 1))
+    net.crash(members[2].node)
+    await net.advance(30_000)
+    const node = await net.createNode({ join: members[0].node.address, plugins: [shardedMap()] })
+    await net.advance(2000)
+    net.block(slow.node, 3500)
+    const startedAt = net.now
+    const map = node.shardedMap('m', { weight: 0 })
+    expect(new Set(await all(async (key) => (await map.increment(key), map.get(key))))).toEqual(new Set([2]))
+    expect(net.now - startedAt).toBeLessThan(500)
   })
 
   it('serves two thirds of the reads of three members without a message', async () => {

@@ -102,11 +102,6 @@ export class Primary {
     return outages.isAwaited(id, 0) ? 'unavailable' : 'serving'
   }
 
-  /** Returns whether a member has offered its copies for the latest takeover, and has not been declared failed since. */
-  hasCollectedFrom(member: string): boolean {
-    return this.#takeover?.participants.some(({ link }) => link.name === member && !link.isClosed) === true
-  }
-
   /** Starts to write under a view whose members have all offered their copies. */
   takeOver(view: View, participants: readonly Participant[], outages: Outages): void {
     this.#takeover = { view, participants, outages, tenure: [view.placement], restoring: new Set(), fetchingBytes: 0 }

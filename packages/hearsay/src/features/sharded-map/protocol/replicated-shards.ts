@@ -45,11 +45,15 @@ export interface ReplicatedShards {
   readonly eviction: Pick<Eviction, 'counts' | 'limitTombstones'>
   availabilityOf(id: number): Availability
   /**
-   * Returns whether this node may answer the requests of another member. After a failure, a member that appears may
-   * come from the other side of a partition, and have seen writes that this node lacks. It must wait until this node
-   * has collected the copies of that side. Otherwise it could read an old value, and write it back as the later change.
+   * Returns whether this node has ever been in a view without a member. That member may come from the other side of a
+   * partition, and lack writes that this node has seen. It must collect this side's copies before it answers this node.
+   * Otherwise this node could read an old value, and write it back as the later change.
+   *
+   * Always false with `requireQuorum`, where copies cannot diverge.
    */
-  mayServe(member: string): boolean
+  hasRunWithout(member: string): boolean
+  /** Returns whether this node has collected the copies in a view with a member, and has not lost the member since. */
+  hasCollectedWith(member: string): boolean
   /**
    * Returns a key's entry, or undefined if the key has none. Returns false if this node cannot answer at once.
    * @param allowsPending - Whether the entry may come from a write that is not on all holders yet.

@@ -143,6 +143,12 @@ export class Replication implements ReplicatedShards {
    * writes that their owner has aborted.
    */
   #mayHaveAborted = false
+  /**
+   * The names of the members that were in every view in which this node has collected copies, and those that were in
+   * the last such view. A member is removed from both when its link ends. The first is undefined until there is a view.
+   */
+  #inEveryView: Set<string> | undefined
+  #inLastView = new Set<string>()
   #change: ViewChange
   #work: Work | undefined
   #sweep: Work | undefined
@@ -289,8 +295,12 @@ export class Replication implements ReplicatedShards {
     return this.#change.isBlocked ? 'unavailable' : this.primary.availabilityOf(id)
   }
 
-  mayServe(member: string): boolean {
-    return !this.mayBeSplit || this.primary.hasCollectedFrom(member)
+  hasRunWithout(member: string): boolean {
+    return this.#owner.register === undefined && this.#inEveryView?.has(member) === false
+  }
+
+  hasCollectedWith(member: string): boolean {
+    return this.#inLastView.has(member)
   }
 
   read(id: number, key: string, allowsPending: boolean): Entry | undefined | false {
@@ -398,10 +408,9 @@ export class Replication implements ReplicatedShards {
     this.#placement = placement
     const instances = new Set(members.map(({ instance }) => instance))
     for (const link of this.#links.values()) {
-      const { peer, name, instance } = link
+      const { name, instance } = link
       if (instances.has(instance)) continue
-      link.close()
-      this.#links.delete(peer)
+      this.#closeLink(link)
       if (this.#ownership.hasFailed(instance))
         this.#env.emit({ type: 'failed', ring: this.#ownership.ring, name, instance })
     }
@@ -617,6 +626,8 @@ export class Replication implements ReplicatedShards {
 
     const members = view.members.map(({ name, instance }) => ({ name, instance, hasExited: false }))
     if (register !== undefined && (yield* this.#writeRegister(change, register, members)) === undefined) return
+    this.#inLastView = new Set(change.participants.map(({ link }) => link.name))
+    this.#inEveryView ??= new Set(this.#inLastView)
     this.primary.takeOver(view, change.participants, outages)
     const awaited = yield* this.#report(outages)
     yield* this.primary.restoreAll(history.cost)
@@ -884,9 +895,16 @@ export class Replication implements ReplicatedShards {
     return link
   }
 
+  #closeLink(link: Link): void {
+    link.close()
+    this.#links.delete(link.peer)
+    this.#inEveryView?.delete(link.name)
+    this.#inLastView.delete(link.name)
+  }
+
   #replaceLink(old: Link, id?: number): Link {
+    this.#closeLink(old)
     const link = this.#openLink(old, id)
-    old.close()
     this.#resign()
     this.#restart()
     return link

@@ -1,6 +1,6 @@
 import type { Env, PeerId, TimerId } from '../../../core/env.ts'
 import type { RuntimeEvent } from '../../../core/event.ts'
-import { BYTES, list, record, repeatedText, TEXT, UINT } from '../../../core/fields.ts'
+import { BYTES, FLAG, list, record, repeatedText, TEXT, UINT } from '../../../core/fields.ts'
 import type { Layer } from '../../../core/layer.ts'
 import type { Protocol } from '../../../core/protocol.ts'
 import { PACKED_TRACE_CONTEXT } from '../../../core/trace-context.ts'
@@ -17,6 +17,8 @@ export interface KeyRequest {
   readonly key: string
   /** Empty unless the request is traced. */
   readonly trace: string
+  /** Whether the receiver must refuse the request until it has collected the copies in a view with the sender. */
+  readonly needsMerge: boolean
   readonly batch: Uint8Array
 }
 
@@ -53,7 +55,14 @@ export const MAP_PROTOCOL: Protocol<MapMessage, MapEvent> = {
   codecs: {
     [MAP_TAGS.exchange]: record({
       requests: list(
-        record({ id: UINT, map: repeatedText(), key: TEXT, trace: PACKED_TRACE_CONTEXT, batch: BYTES }),
+        record({
+          id: UINT,
+          map: repeatedText(),
+          key: TEXT,
+          trace: PACKED_TRACE_CONTEXT,
+          needsMerge: FLAG,
+          batch: BYTES,
+        }),
         MAX_ITEMS,
       ),
       replies: list(record({ id: UINT, status: UINT, body: BYTES }), MAX_ITEMS),
