@@ -17,6 +17,7 @@ import { MapService, mergeSessions } from './map-service.ts'
 import { REPLICATION_EVENTS, REPLICATION_PROTOCOL } from './protocol/protocol.ts'
 import { ReplicationLayer } from './protocol/replication-layer.ts'
 import type { Reply } from './protocol/requests.ts'
+import { shardOf } from './protocol/shards.ts'
 import { OpenShardedMap } from './sharded-map.ts'
 import { type Batch, KEY_METHOD, NOTHING, RETRY, readBatch, SCAN_METHOD } from './wire.ts'
 
@@ -89,7 +90,8 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
           return RETRY
         }
         const open = maps.get(map)
-        if (open === undefined || (needsMerge && !open.holder.shards.hasCollectedWith(from))) return RETRY
+        if (open === undefined) return RETRY
+        if (needsMerge && !context.run(() => open.holder.shards.hasMergedWith(from, shardOf(key)))) return RETRY
         return open.service.serve(key, batch, from, unpackTraceContext(trace || undefined), later)
       }
       const connections = new Connections(context, serve)

@@ -2,6 +2,7 @@ import { ByteWriter } from 'hearsay-common'
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { KEYS, type Member, start } from '../../../../../test/features/sharded-map/cluster.ts'
 import { useOneHost } from '../../../../../test/support/one-host.ts'
+import { SessionStore } from '../../adapters/express-session/index.ts'
 import { candidate } from '../../core/placement.ts'
 import { VirtualHost } from '../../testing/virtual-host.ts'
 import { VirtualSocket } from '../../testing/virtual-tcp.ts'
@@ -212,6 +213,28 @@ describe('a sharded map', () => {
       stop.abort()
       expect((await net.settle(Promise.all(wrongKeys))).flat()).toEqual([])
     })
+  })
+
+  it.each([1, 2, 3])('neither undoes a logout nor misses a login while a partition heals, seed %i', async (seed) => {
+    const { net, members, add, all } = await start(3, {}, seed, { latency: 5 })
+    const client = await add({ weight: 0 })
+    const store = new SessionStore(client.map)
+    const session = { user: 'asha' }
+    await all((key) => store.set(`old-${key}`, session))
+    net.partition(nodesOf([members[0], client]), nodesOf(members.slice(1, 3)))
+    await net.advance(20_000)
+    await all((key) => Promise.all([store.destroy(`old-${key}`), store.set(`new-${key}`, session)]))
+    const stop = new AbortController()
+    const wrongKeys = KEYS.slice(0, 40).map(async (key) => {
+      for (; !stop.signal.aborted; await net.sleep(2))
+        if ((await store.get(`old-${key}`)) || !(await store.get(`new-${key}`))) return key
+      return []
+    })
+    net.heal()
+    await net.until(() => client.node.member(members[1].node.name)?.status === 'alive')
+    await net.advance(1000)
+    stop.abort()
+    expect((await net.settle(Promise.all(wrongKeys))).flat()).toEqual([])
   })
 
   it.each([1, 2, 3])('reads no key as empty while two separate clusters merge, seed %i', async (seed) => {

@@ -46,14 +46,17 @@ export interface ReplicatedShards {
   availabilityOf(id: number): Availability
   /**
    * Returns whether this node has ever been in a view without a member. That member may come from the other side of a
-   * partition, and lack writes that this node has seen. It must collect this side's copies before it answers this node.
+   * partition, and lack writes that this node has seen. It must merge with this side before it answers this node.
    * Otherwise this node could read an old value, and write it back as the later change.
    *
    * Always false with `requireQuorum`, where copies cannot diverge.
    */
   hasRunWithout(member: string): boolean
-  /** Returns whether this node has collected the copies in a view with a member, and has not lost the member since. */
-  hasCollectedWith(member: string): boolean
+  /**
+   * Returns whether this node's copy of a shard has the writes that a member has seen. An owner has them once it has
+   * taken the shard over in a view with that member. A backup has them only once such a view has settled.
+   */
+  hasMergedWith(member: string, id: number): boolean
   /**
    * Returns a key's entry, or undefined if the key has none. Returns false if this node cannot answer at once.
    * @param allowsPending - Whether the entry may come from a write that is not on all holders yet.

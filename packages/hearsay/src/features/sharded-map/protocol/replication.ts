@@ -144,11 +144,12 @@ export class Replication implements ReplicatedShards {
    */
   #mayHaveAborted = false
   /**
-   * The names of the members that were in every view in which this node has collected copies, and those that were in
-   * the last such view. A member is removed from both when its link ends. The first is undefined until there is a view.
+   * The names of the members of this node's first view whose links have never ended. Undefined until this node has
+   * collected the copies in a view.
    */
   #inEveryView: Set<string> | undefined
-  #inLastView = new Set<string>()
+  /** By member name, the furthest that a view change with that member has come since its link was opened. */
+  readonly #merges = new Map<string, 'collected' | 'settled'>()
   #change: ViewChange
   #work: Work | undefined
   #sweep: Work | undefined
@@ -299,8 +300,9 @@ export class Replication implements ReplicatedShards {
     return this.#owner.register === undefined && this.#inEveryView?.has(member) === false
   }
 
-  hasCollectedWith(member: string): boolean {
-    return this.#inLastView.has(member)
+  hasMergedWith(member: string, id: number): boolean {
+    const progress = this.#merges.get(member)
+    return progress === 'settled' || (progress === 'collected' && this.#prepare(id))
   }
 
   read(id: number, key: string, allowsPending: boolean): Entry | undefined | false {
@@ -626,8 +628,9 @@ export class Replication implements ReplicatedShards {
 
     const members = view.members.map(({ name, instance }) => ({ name, instance, hasExited: false }))
     if (register !== undefined && (yield* this.#writeRegister(change, register, members)) === undefined) return
-    this.#inLastView = new Set(change.participants.map(({ link }) => link.name))
-    this.#inEveryView ??= new Set(this.#inLastView)
+    const names = change.participants.map(({ link }) => link.name)
+    this.#inEveryView ??= new Set(names)
+    for (const name of names) if (!this.#merges.has(name)) this.#merges.set(name, 'collected')
     this.primary.takeOver(view, change.participants, outages)
     const awaited = yield* this.#report(outages)
     yield* this.primary.restoreAll(history.cost)
@@ -647,6 +650,7 @@ export class Replication implements ReplicatedShards {
     this.#mayHaveMissedViews = this.#mayHaveAborted = false
     this.#activeViews = [view]
     this.#settled = change
+    for (const name of names) this.#merges.set(name, 'settled')
     this.#isHolder = isOwner
     this.#emit('progress')
   }
@@ -899,7 +903,7 @@ export class Replication implements ReplicatedShards {
     link.close()
     this.#links.delete(link.peer)
     this.#inEveryView?.delete(link.name)
-    this.#inLastView.delete(link.name)
+    this.#merges.delete(link.name)
   }
 
   #replaceLink(old: Link, id?: number): Link {

@@ -17,7 +17,7 @@ export interface KeyRequest {
   readonly key: string
   /** Empty unless the request is traced. */
   readonly trace: string
-  /** Whether the receiver must refuse the request until it has collected the copies in a view with the sender. */
+  /** Whether the receiver must refuse the request until its copy has the writes that the sender has seen. */
   readonly needsMerge: boolean
   readonly batch: Uint8Array
 }
