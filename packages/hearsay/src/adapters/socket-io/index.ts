@@ -84,13 +84,14 @@ export function createAdapter(node: AdapterNode, options: AdapterOptions = {}): 
 
   // not an arrow function, because socket.io calls it with `new`
   return function (nsp) {
-    if ((nsp as Namespace).server['_opts']?.connectionStateRecovery) {
+    const { server } = nsp as Namespace
+    if (server['_opts']?.connectionStateRecovery) {
       const message = 'the hearsay adapter does not support connectionStateRecovery: remove that option'
       throw new HearsayError('ERR_UNSUPPORTED', message)
     }
     const adapter = new HearsayAdapter(nsp as Namespace, channel, requestsTimeout, lifecycleOf(node).work)
     channel.reporter = { onGap, onError }
-    lifecycleOf(node).withServers.set(channel, (signal) => closeServer(adapter.nsp.server, channel.namespaces, signal))
+    lifecycleOf(node).withServers.set(channel, (signal) => closeServer(server, channel.namespaces, signal))
     return adapter
   }
 }
