@@ -1,8 +1,7 @@
-import { setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
 import type { ReplicatedStore } from '../../../packages/hearsay/src/index.ts'
 import type { Check } from '../check.ts'
 import { dataNetwork, type DataNode } from '../../support/data-node.ts'
+import { collectGarbage } from '../../support/heap.ts'
 
 const HOURS = { small: 12, full: 9 * 24 }
 /** Shorter than the default of 31 days, so that the full size lasts three times as long. */
@@ -59,9 +58,7 @@ export const check: Check = {
 }
 
 function usedMemory(): number {
-  setFlagsFromString('--expose-gc')
-  const collect = runInNewContext('gc') as () => void
-  for (let i = 0; i < 2; i++) collect()
+  for (let i = 0; i < 2; i++) collectGarbage()
   const { heapUsed, arrayBuffers } = process.memoryUsage()
   return heapUsed + arrayBuffers
 }

@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest'
-import { setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
+import { waitUntilCollected } from '../../../../test/support/heap.ts'
 import { virtualNetwork } from '../../../hearsay/src/testing/index.ts'
 import { mailbox } from './index.ts'
 
@@ -15,7 +14,6 @@ it('releases a closed mailbox', async () => {
   }
   const closed = await net.settle(Promise.all(['a', 'b', 'c', 'd'].map(use)))
   await net.advance(60_000)
-  setFlagsFromString('--expose-gc')
-  runInNewContext('gc')()
-  expect([node.isClosed, closed.filter((mail) => mail.deref() !== undefined)]).toEqual([false, []])
+  await waitUntilCollected(closed)
+  expect(node.isClosed).toBe(false)
 })

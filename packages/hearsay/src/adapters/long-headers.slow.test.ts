@@ -1,12 +1,10 @@
-import { setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
 import { expect, it } from 'vitest'
 import { start } from '../../../../test/features/sharded-map/cluster.ts'
+import { collectGarbage } from '../../../../test/support/heap.ts'
 import { RateLimitStore } from './express-rate-limit/index.ts'
 
 function heapInUse(): number {
-  setFlagsFromString('--expose-gc')
-  ;(runInNewContext('gc') as () => void)()
+  collectGarbage()
   return process.memoryUsage().heapUsed
 }
 

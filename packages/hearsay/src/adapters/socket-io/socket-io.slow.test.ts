@@ -1,8 +1,8 @@
 import { EventEmitter } from 'node:events'
-import { deserialize, serialize, setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
+import { deserialize, serialize } from 'node:v8'
 import { Server, type ServerOptions } from 'socket.io'
 import { afterEach, describe, expect, it, vi } from 'vitest'
+import { waitUntilCollected } from '../../../../../test/support/heap.ts'
 import { DirectClient, withoutNetwork } from '../../../../../test/support/socket-io-client.ts'
 import type { HearsayNode, TopicGap } from '../../index.ts'
 import { virtualNetwork, type VirtualNetworkOptions } from '../../testing/index.ts'
@@ -362,9 +362,7 @@ describe('dynamic namespaces', () => {
     }
     for (let i = 0; i < 30; i++) await visit(`/team-${i}`)
     await net.advance(6000)
-    setFlagsFromString('--expose-gc')
-    runInNewContext('gc')()
-    expect(namespaces.filter((nsp) => nsp.deref() !== undefined).length).toBeLessThan(3)
+    await waitUntilCollected(namespaces)
     expect([a.node.stats().broadcasts?.subscriptions, a.client.events]).toEqual([1, []])
   })
 })
