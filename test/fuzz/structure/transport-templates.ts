@@ -72,6 +72,7 @@ export function transportTemplates(
     directory: { speaks: () => false },
     loop: { run() {} },
     timeoutMs: CONNECTION_MS,
+    stallMs: CONNECTION_MS,
   } as unknown as TransportContext
   const router = new Router(context, {} as RouterListener)
   const connect = (greeting: Uint8Array, record: Uint8Array): Connection => {
