@@ -7,6 +7,7 @@ import { json } from 'node:stream/consumers'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { parse } from 'yaml'
 import { VERSION } from '../../packages/agent/src/version.ts'
+import { unknownVariableWarnings } from '../../packages/common/src/settings/variables.ts'
 import { inProject, PROJECT } from '../support/project.ts'
 import { runProgram } from '../support/run-program.ts'
 import { requirePeer } from '../support/skips.ts'
@@ -48,6 +49,10 @@ describe('the release workflow', () => {
   it('only reports speed targets', () => {
     expect(release['nightly']?.with).toEqual({ targets: 'report' })
     expect(nightly['checks']?.env).toEqual({ HEARSAY_TARGETS: '${{ inputs.targets }}' })
+  })
+
+  it('sets no variable that a node warns about, because any warning fails the soak', () => {
+    expect(unknownVariableWarnings([], { ...nightly['checks']?.env })).toEqual([])
   })
 
   it('is blocked by every job, except on an untried platform', () => {
