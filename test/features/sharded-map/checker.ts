@@ -199,8 +199,10 @@ class Judge {
     const changes = operations.filter((operation) => mayChange(operation) || operation.input.type === 'delete')
     const isLossy = this.#outages.some((outage) => overlap(outage, split))
     const certain = changes.filter((one) => one.code === undefined && one.end !== undefined && mayChange(one))
-    const hasExpired = ({ input, start }: Operation): boolean =>
-      input.type === 'set' && start + (input.ttlMs ?? Infinity) <= split.to
+    // An increment sets a TTL only if it creates the key.
+    const hasExpired = ({ input, output, start }: Operation): boolean =>
+      (input.type === 'set' || (input.type === 'increment' && output === 1)) &&
+      start + (input.ttlMs ?? Infinity) <= split.to
     // A client's expired write leaves no trace of its earlier ones either, so the other side's older change is the latest.
     const hasVanished = (one: Operation): boolean =>
       hasExpired(certain.findLast(({ client }) => client === one.client) as Operation)
