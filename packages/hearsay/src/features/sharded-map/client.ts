@@ -104,6 +104,8 @@ class Request implements Batch {
   slot = 0
   sequence = 0
   isRetry = false
+  /** When a write was first sent, by the clock that also advances during a pause. */
+  sentAt = 0
   /** The number of calls that have not ended. */
   calls = 0
   queue: Set<Call> | undefined
@@ -286,6 +288,7 @@ export class MapClient {
       const id = this.#freeIds.pop()
       request.slot = id?.slot ?? randomUint48(() => this.#holder.context.host.random())
       request.sequence = (id?.sequence ?? 0) + 1
+      request.sentAt = this.#holder.context.host.elapsed()
     }
     if (isOrdered) this.#byKey.set(request.key, request)
     this.#requests.add(request)
@@ -295,7 +298,10 @@ export class MapClient {
   /** Starts the next attempt, or waits if no member is left to ask. */
   #dispatch(request: Request): void {
     const { context, isCutOff } = this.#holder
-    const { ownership, hasQuorum } = context
+    const { host, ownership, hasQuorum } = context
+    // A timeout does not count the time for which this process was paused, but the holders forget results meanwhile.
+    if (request.isRetry && host.elapsed() - request.sentAt > MAX_TIMEOUT_MS)
+      return this.#fail(request, this.#definite(request, new Error('this process was paused for too long')))
     const failsFast = request.groups.every((group) => group.every(({ options }) => options.failsFast))
     const isEmpty =
       ownership.placement.candidates.length === 0 && ownership.isReady && hasQuorum() && !this.#holder.isOpening

@@ -596,3 +596,24 @@ describe('a faulty member of a sharded map', () => {
     expect(members.map(({ node }) => node.stats().dropped['ERR_OUT_OF_RANGE'])).toContain(1)
   })
 })
+
+it.each([
+  [1, ['1']],
+  [11, ['1', 'ERR_MEMBER_LOST']],
+])('applies a write once if its client pauses for %i minutes before the reply', async (minutes, outcomes) => {
+  const { net, members, all } = await start(3, { requireQuorum: true }, 1, { latency: 10 })
+  const [client, other] = members
+  const results = KEYS.map((key) =>
+    client.map.increment(key).then(
+      ({ value }) => String(value),
+      (error: { code: string }) => error.code,
+    ),
+  )
+  await net.advance(5)
+  net.pause(client.node)
+  await net.advance(minutes * 60_000)
+  net.resume(client.node)
+  const seen = await net.settle(Promise.all(results))
+  expect(await all((key) => other.map.get(key))).not.toContain(2)
+  expect(outcomes).toEqual(expect.arrayContaining([...new Set(seen)]))
+})
