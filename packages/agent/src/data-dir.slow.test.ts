@@ -136,7 +136,8 @@ it('an agent without stores moves to the corrected datacenter, and keeps its reg
 })
 
 // regression: empty-file-prevents-start
-it.for(['.meta.json', '.lock/records.mdb'])('an agent replaces an empty %s', async (file) => {
+it('an agent replaces an empty .meta.json', async () => {
+  const file = '.meta.json'
   writeFileSync(join(dataDir, file), '')
   await expectData()
   expect(readFileSync(join(dataDir, file))).not.toHaveLength(0)

@@ -4,7 +4,7 @@ import { join, relative, resolve } from 'node:path'
 import { HearsayError } from 'hearsay'
 import { fileError, isDiskFailure, writeFileAtomically } from 'hearsay-common/io'
 import { createFolder, NODE_FILES, WRITE_GUARDS } from 'hearsay-common/node'
-import { checkFolder, lockFolder } from 'hearsay/unstable/admin'
+import { checkFolder, tryLock } from 'hearsay/unstable/admin'
 import { catalog } from 'hearsay/plugins'
 import { assertFormat, versionOf } from './services/journal.ts'
 import { listStoreFolders, storeFolder } from './store-folders.ts'
@@ -86,9 +86,8 @@ async function lockDataDir(path: string, datacenter: string, isRunning = false):
       throw new HearsayError('ERR_FOREIGN_CLUSTER', `${path} ${problem}: ${advice}`)
     }
     await access(path, constants.R_OK | constants.W_OK | constants.X_OK)
-    const lockFile = join(path, '.lock', 'records.mdb')
-    if (isEmpty(lockFile)) await rm(lockFile, { force: true })
-    lock = await lockFolder(join(path, '.lock'))
+    lock = await tryLock(join(path, '.lock'))
+    if (lock === undefined) throw new HearsayError('ERR_BUSY', `${path} is locked`)
     for (const folder of folders)
       await checkFolder(folder, folder === strong ? 'strong' : 'replicated').catch((error: HearsayError) => {
         if (error.code !== 'ERR_CORRUPT' || !stores.includes(folder)) throw error // the agent runs without such a store

@@ -29,7 +29,6 @@ import type { AnyPlugin } from './node/plugin.ts'
 import { DIALECTS } from './node/settings.ts'
 import { checkIdentity } from './platform/identity.ts'
 import { checkNodeOptions, type NodeOptions, TRANSPORTS } from './platform/options.ts'
-import { LmdbStorage } from './platform/storage/lmdb-storage.ts'
 import { STORM_DEFAULTS } from './transport/storm-api.ts'
 
 export { type Metric, nodeMetrics } from './adapters/metrics/node-metrics.ts'
@@ -179,20 +178,6 @@ export function writeKeyring(path: string, keys: readonly Uint8Array[]): Promise
 }
 
 /**
- * Creates a folder and locks it, as a durable store does. The lock works across containers, and is released when the
- * process exits.
- *
- * @throws {HearsayError} `ERR_BUSY` if the folder is locked, or `ERR_MISSING_DEPENDENCY` if the `lmdb` package is not
- *   installed.
- * @example
- * const lock = await lockFolder('lock')
- * await lock.close()
- */
-export function lockFolder(folder: string): Promise<{ close(): Promise<void> }> {
-  return LmdbStorage.open(folder, { onFailure() {} })
-}
-
-/**
  * Saves a store backup from a stream. The backup is verified as it arrives, and gets its final file name only if it is
  * complete.
  *
@@ -230,4 +215,5 @@ export function saveBackup(
   }).finally(() => chunks.return(undefined))
 }
 
+export { tryLock } from './platform/storage/folder-lock.ts'
 export { folderGuard } from './plugin-api/durable-folder.ts'

@@ -53,6 +53,18 @@ export interface Host {
    * @throws {HearsayError} `ERR_BUSY`, `ERR_CORRUPT`, `ERR_DISK_FULL`, `ERR_FILE` or `ERR_MISSING_DEPENDENCY`.
    */
   openStorage(path: string, onFailure: (error: Error) => void, isReplica?: boolean): Promise<ClosableStorage>
+  /**
+   * @internal Takes the lock on a folder, as `openStorage()` does. The lock works between containers, and ends with its
+   * process. Resolves with undefined if the lock is held.
+   */
+  tryLock(folder: string): Promise<Lock | undefined>
+  /** @internal Returns whether a folder's lock is held. Unlike `tryLock()`, the call is invisible to other processes. */
+  isLocked(folder: string): Promise<boolean>
+}
+
+/** @internal The exclusive lock on a folder. */
+export interface Lock {
+  close(): Promise<void>
 }
 
 /** The storage behind a durable store. */

@@ -11,7 +11,7 @@ import {
   wallClock,
 } from 'hearsay-common/node'
 import type { TimerId } from '../core/env.ts'
-import type { ClosableStorage, HostCrypto, NodeHost, TimerTarget } from '../host/host.ts'
+import type { ClosableStorage, HostCrypto, Lock, NodeHost, TimerTarget } from '../host/host.ts'
 import type { Network } from '../host/network.ts'
 import type { SeedSource } from '../host/seed-source.ts'
 import { parseSeedSource } from './discovery/parse-seed.ts'
@@ -19,6 +19,7 @@ import { NodeCrypto } from './node-crypto.ts'
 import type { SocketSettings } from './options.ts'
 import { FilteredNetwork, type PacketFilter } from './packet-filter.ts'
 import { SocketNetwork } from './socket-network.ts'
+import { isLocked, tryLock } from './storage/folder-lock.ts'
 import { LmdbStorage } from './storage/lmdb-storage.ts'
 import { openNewestCopy } from './storage/shared-folder.ts'
 import { MAX_DELAY_MS, TimerDriver } from './timer-driver.ts'
@@ -138,6 +139,14 @@ export class SocketHost implements NodeHost {
       this.#copies.set(path, storage.copy?.folder ?? path)
       return storage
     })
+  }
+
+  tryLock(folder: string): Promise<Lock | undefined> {
+    return detached(() => tryLock(folder))
+  }
+
+  isLocked(folder: string): Promise<boolean> {
+    return isLocked(folder)
   }
 
   seedSource(seed: string, defaultPort: number): SeedSource | undefined {

@@ -90,6 +90,16 @@ describe('the processes of a data directory', () => {
     expect(others.flatMap((node) => node.findings())).toEqual([])
   })
 
+  it('wait for their turn to register without a warning', async () => {
+    const { net, disk, create, warnings } = createHost()
+    const turn = await disk.mount().tryLock('/data/processes/registration')
+    const node = await create()
+    await expect(net.settle(node.ready({ timeoutMs: 20_000 }))).rejects.toThrow(/waits for another one to finish/)
+    await turn?.close()
+    await net.settle(node.ready())
+    expect([warnings, node.findings()]).toEqual([[], []])
+  })
+
   it('are not delayed by one that cannot join', async () => {
     const { start, create } = createHost()
     await start()

@@ -1,6 +1,6 @@
 import { errorMessage, HearsayError, parseAddress } from 'hearsay-common'
 import { isDiskFailure } from 'hearsay-common/io'
-import type { ClosableStorage } from '../host/host.ts'
+import type { Lock } from '../host/host.ts'
 import type { Plugin } from '../node/plugin.ts'
 import type { StartGate } from '../node/startup/start-gate.ts'
 import type { Finding } from '../transport/ports.ts'
@@ -18,6 +18,8 @@ const STAMP = 'cluster'
  * attempts in a row, because other processes may just be starting or exiting.
  */
 const RETRY = { minMs: 10, maxMs: 500, joinTimeoutMs: 1000, warnAfter: 10 } as const
+/** How often a process asks for its turn to register, and after how long it reports that it is still waiting. */
+const TURN = { pollMs: 10, timeoutMs: 10_000 } as const
 const JOIN_ADVICE =
   'give all processes the same key and label, and different names; in containers, set bind to 0.0.0.0 (HEARSAY_BIND=0.0.0.0), and connect them to one network'
 
@@ -82,7 +84,7 @@ class ProcessRegistry implements StartGate {
   readonly #context: Context
   readonly #dataDir: string
   readonly #folder: string
-  #lock: ClosableStorage | undefined
+  #lock: Lock | undefined
   #registering: Promise<unknown> | undefined
 
   constructor(context: Context, dataDir: string) {
@@ -110,7 +112,7 @@ class ProcessRegistry implements StartGate {
 
   async close(): Promise<void> {
     await this.#registering?.catch(() => {})
-    await this.#lock?.close?.()
+    await this.#lock?.close()
   }
 
   /** Retries until this process is registered, or the node closes. Rejects only if the disk is full or failing. */
@@ -126,15 +128,20 @@ class ProcessRegistry implements StartGate {
         this.finding = undefined
         if (node.isClosed) return
         if (isDiskFailure(error)) throw error
-        const advice = `stop all processes that use ${this.#dataDir}, and run "rm -r ${this.#folder}"`
+        const advice = `check that this process can create files and Unix sockets in ${this.#folder}`
         this.finding = { code: 'ERR_FILE', message: errorMessage(error), advice }
       }
       const { finding } = this
       failures = finding === undefined ? 0 : failures + 1
       if (finding !== undefined && failures >= RETRY.warnAfter)
         warn({ code: finding.code, message: `${finding.message}; ${finding.advice}` })
-      await new Promise<void>((resolve) => host.schedule(delayMs + (host.random() % delayMs), resolve))
+      await this.#backOff(delayMs)
     }
+  }
+
+  #backOff(minMs: number): Promise<void> {
+    const { host } = this.#context
+    return new Promise((resolve) => host.schedule(minMs + (host.random() % minMs), resolve))
   }
 
   async #join(): Promise<Finding | undefined> {
@@ -149,12 +156,24 @@ class ProcessRegistry implements StartGate {
 
   async #register(): Promise<boolean> {
     const { host, node } = this.#context
-    const turn = await this.#tryLock('registration')
-    if (turn === undefined)
-      throw new HearsayError('ERR_BUSY', `another process has not finished registering in ${this.#folder}`)
+    const deadline = host.now() + TURN.timeoutMs
+    let turn: Lock | undefined
+    while ((turn = await host.tryLock(`${this.#folder}/registration`)) === undefined) {
+      const message = `this process waits for another one to finish registering in ${this.#dataDir}`
+      if (host.now() >= deadline)
+        this.finding = { code: 'ERR_BUSY', message, advice: 'resume or stop a paused process' }
+      if (node.isClosed) return false
+      await this.#backOff(TURN.pollMs)
+    }
+    this.finding = undefined
     try {
       if (!this.#mayRegister(await this.#others())) return false
-      while ((this.#lock ??= await this.#tryLock(this.slot)) === undefined) this.slot++
+      while (this.#lock === undefined) {
+        const path = `${this.#folder}/${this.slot}`
+        if (await host.isLocked(path)) this.slot++
+        // The address of an ended process must not count as this one's, even if the disk is too full to replace it.
+        else this.#lock = await host.files.remove(`${path}.address`).then(() => host.tryLock(path))
+      }
       const writer = { files: host.files, port: this.slot }
       const version = `${this.#dataDir}/version`
       if (host.files.statSync(version) === undefined) await writeSecretJson(writer, version, VERSION)
@@ -164,7 +183,7 @@ class ProcessRegistry implements StartGate {
       })
       return true
     } finally {
-      await turn.close?.()
+      await turn.close()
     }
   }
 
@@ -173,31 +192,16 @@ class ProcessRegistry implements StartGate {
     return others.length === 0 || others.some((other) => live.some(({ instance }) => instance === other.instance))
   }
 
-  /** Returns the other registered processes. Removes the address files of those that have ended. */
+  /** Returns the other registered processes. An address file whose lock is free is left over from an ended process. */
   async #others(): Promise<Registration[]> {
-    const { files } = this.#context.host
+    const { host } = this.#context
     const others: Registration[] = []
-    for (const name of await files.list(this.#folder)) {
+    for (const name of await host.files.list(this.#folder)) {
       const slot = Number(/^(\d+)\.address$/.exec(name)?.[1])
       if (Number.isNaN(slot) || (slot === this.slot && this.#lock !== undefined)) continue
-      const path = `${this.#folder}/${name}`
-      try {
-        const lock = await this.#tryLock(slot)
-        if (lock !== undefined) await files.remove(path).finally(() => lock.close?.())
-        else others.push(...([readJson(files, path, [])].flat() as Registration[]))
-      } catch (error) {
-        if (!isDiskFailure(error)) throw error
-      }
+      if (await host.isLocked(`${this.#folder}/${slot}`))
+        others.push(...([readJson(host.files, `${this.#folder}/${name}`, [])].flat() as Registration[]))
     }
     return others
-  }
-
-  /**
-   * Takes a lock, or resolves with undefined if it is held. The lock is an empty storage, because a storage's lock
-   * works between containers, and is released when the process exits.
-   */
-  #tryLock(name: string | number): Promise<ClosableStorage | undefined> {
-    const opening = this.#context.host.openStorage(`${this.#folder}/${name}`, () => {})
-    return opening.catch((error: HearsayError) => (error.code === 'ERR_BUSY' ? undefined : Promise.reject(error)))
   }
 }

@@ -2,11 +2,15 @@ import { encodeUtf8, HearsayError } from 'hearsay-common'
 import { fileError, type FileHandle, type FileStatus, type FileSystem } from 'hearsay-common/io'
 import type { StorageWrite } from '../core/record-storage.ts'
 import { MemoryStorage } from '../features/store/index.ts'
-import type { ClosableStorage, Host } from '../host/host.ts'
+import type { ClosableStorage, Host, Lock } from '../host/host.ts'
 import type { Undo } from '../sim/index.ts'
 
 /** One process's access to a {@link MemoryDisk}. */
 export interface DiskMount extends Pick<Host, 'files' | 'openStorage'> {
+  /** @internal */
+  readonly tryLock: Host['tryLock']
+  /** @internal */
+  readonly isLocked: Host['isLocked']
   /**
    * Unmounts the disk, as when the process is killed. Later calls through this mount fail with `EIO`, and the mount's
    * storage folders are unlocked.
@@ -128,6 +132,8 @@ export class MemoryDisk {
     return {
       files: mount,
       openStorage: (path, onFailure) => attempt(() => mount.openStorage(path, onFailure)),
+      tryLock: (folder) => attempt(() => mount.tryLock(folder)),
+      isLocked: (folder) => attempt(() => mount.isLocked(folder)),
       unmount: () => mount.unmount(),
     }
   }
@@ -400,6 +406,14 @@ class Mount implements FileSystem {
     volume.folders.set(absolute(path), folder)
     folder.lockedBy = this
     return new FolderStorage(volume, folder, (error) => onFailure(fileError(error, path)))
+  }
+
+  tryLock(path: string): Lock | undefined {
+    return this.isLocked(path) ? undefined : (this.openStorage(path, () => {}) as FolderStorage)
+  }
+
+  isLocked(path: string): boolean {
+    return this.#volume.folders.get(absolute(path))?.lockedBy !== undefined
   }
 
   #find(path: string): File {

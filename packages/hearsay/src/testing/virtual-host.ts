@@ -6,7 +6,7 @@ import type { LagEvent, LayerEvent } from '../core/event.ts'
 import { InvariantViolation } from '../core/invariant.ts'
 import type { Layer } from '../core/layer.ts'
 import { parseAddressLines, type SeedSource } from '../host/seed-source.ts'
-import type { ClosableStorage, HostCrypto, NodeHost, TimerTarget } from '../host/host.ts'
+import type { ClosableStorage, Lock, HostCrypto, NodeHost, TimerTarget } from '../host/host.ts'
 import type { Network, NetworkListener, Socket, SocketListener } from '../host/network.ts'
 import type { Simulation } from '../sim/index.ts'
 import type { DiskMount } from './memory-disk.ts'
@@ -224,6 +224,14 @@ export class VirtualHost implements NodeHost, Network, TcpProcess {
 
   openStorage(path: string, onFailure: (error: Error) => void): Promise<ClosableStorage> {
     return this.#mount.openStorage(path, onFailure)
+  }
+
+  tryLock(folder: string): Promise<Lock | undefined> {
+    return this.#mount.tryLock(folder)
+  }
+
+  isLocked(folder: string): Promise<boolean> {
+    return this.#mount.isLocked(folder)
   }
 
   start(target: TimerTarget): void {

@@ -7,7 +7,7 @@ import { LmdbStorage } from './lmdb-storage.ts'
  *
  * @throws {HearsayError} The same errors as when the store is opened.
  * @example
- * await (await lockFolder('inventory')).close()
+ * await (await node.store('inventory', { durable: 'inventory' })).close()
  * await checkFolder('inventory', 'replicated')
  */
 export async function checkFolder(folder: string, kind: 'replicated' | 'strong'): Promise<void> {

@@ -1,16 +1,11 @@
-import { randomUUID } from 'node:crypto'
-import { access, constants, link, rm, stat, statfs } from 'node:fs/promises'
+import { access, constants, rename, rm, stat, statfs } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import { HearsayError } from 'hearsay-common'
 import { fileError, PRIVATE_FILE_MODE } from 'hearsay-common/io'
-import {
-  checkPeerVersion,
-  createFolder,
-  flushFolder,
-  hideFromPrograms,
-  optionalDependencyError,
-} from 'hearsay-common/node'
+import { checkPeerVersion, flushFolder, hideFromPrograms, optionalDependencyError } from 'hearsay-common/node'
 import type { RootDatabase, RootDatabaseOptions } from 'lmdb'
+import type { Lock } from '../../host/host.ts'
+import { tryLock } from './folder-lock.ts'
 import { keyEncoder, recordEncoder } from './lmdb-codec.ts'
 import { assertIntact, inUseError } from './lmdb-integrity.ts'
 import { assertLayout, LAYOUT, LAYOUT_KEY } from './lmdb-layout.ts'
@@ -33,10 +28,7 @@ const OPTIONS: RootDatabaseOptions & { readonly permissionsMode: number; readonl
   eventTurnBatching: false,
   /** See {@link commit}. */
   txnStartThreshold: 1,
-  /**
-   * Allows only one reader, which gives this process exclusive access. LMDB frees the reader's slot even if the process
-   * crashes.
-   */
+  /** See {@link readLayout}. */
   maxReaders: 1,
   /**
    * On 64-bit Linux, starts with a large memory map, because LMDB leaks the old map each time the map grows. On other
@@ -55,17 +47,20 @@ const READERS_FULL = -30_790
 const MIN_FREE_BYTES = 1 << 16
 
 /**
- * Opens the database in `folder` exclusively, creating the folder and the database if necessary.
- * @param use - Builds the result from the open database. If it throws, the database is closed.
+ * Locks `folder`, and opens its database. Creates the folder and the database if necessary. Release the lock only after
+ * the database has closed, because LMDB fails if one process opens a file while another closes it.
  * @throws {HearsayError} See {@link LmdbStorage.open}.
  */
-export async function openDatabase<T>(folder: string, use: (database: LmdbDatabase) => T): Promise<T> {
+export async function openDatabase(folder: string): Promise<{ database: LmdbDatabase; lock: Lock }> {
   const path = join(folder, RECORDS_FILE)
   const lmdb = await loadLmdb()
+  let lock: Lock | undefined
+  let database: LmdbDatabase | undefined
   try {
     const parent = dirname(resolve(folder))
     if (!(await exists(folder)) && (await exists(parent))) await assertFreeSpace(parent) // so that no empty folder remains
-    await createFolder(resolve(folder))
+    lock = await tryLock(folder)
+    if (lock === undefined) throw inUseError(path)
     const isNew = !(await exists(path))
     const lockFile = await stat(`${path}-lock`).catch(() => undefined)
     if (isNew || !lockFile?.blocks) await assertFreeSpace(folder) // otherwise, opening allocates nothing
@@ -74,12 +69,13 @@ export async function openDatabase<T>(folder: string, use: (database: LmdbDataba
     if (lockFile !== undefined) await assertWritableFile(`${path}-lock`)
     await assertIntact(path)
     await flushFolder(folder)
-    return await useOrClose(lmdb.open(path, OPTIONS), (database: LmdbDatabase) => {
-      hideFromPrograms(path)
-      assertLayout(readLayout(database, path), path)
-      return use(database)
-    })
+    database = lmdb.open(path, OPTIONS) as LmdbDatabase
+    hideFromPrograms(path)
+    assertLayout(readLayout(database, path), path)
+    return { database, lock }
   } catch (error) {
+    await database?.close()
+    await lock?.close()
     throw fileError(error, path)
   }
 }
@@ -126,37 +122,25 @@ function exists(path: string): Promise<boolean> {
   )
 }
 
-/**
- * Creates the database under a temporary name, and then links it to `path`. A crash therefore never leaves a partly
- * written file at `path`.
- */
+/** Creates the database under a temporary name, so that a crash never leaves a partly written file at `path`. */
 async function create(lmdb: Lmdb, path: string): Promise<void> {
-  const tempPath = `${path}-${randomUUID()}`
+  const tempPath = `${path}-new`
+  const clean = () => Promise.all([tempPath, `${tempPath}-lock`].map((file) => rm(file, { force: true })))
+  await clean()
   try {
     const database: LmdbDatabase = lmdb.open(tempPath, OPTIONS)
     await commit(database, () => void database.put(LAYOUT_KEY, Buffer.of(LAYOUT)))
     await database.close()
-    await link(tempPath, path) // a rename would overwrite a file that another process created in the meantime
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error
+    await rename(tempPath, path)
   } finally {
-    await Promise.all([tempPath, `${tempPath}-lock`].map((file) => rm(file, { force: true })))
-  }
-}
-
-async function useOrClose<T>(database: LmdbDatabase, use: (database: LmdbDatabase) => T): Promise<T> {
-  try {
-    return use(database)
-  } catch (error) {
-    await database.close()
-    throw error
+    await clean()
   }
 }
 
 /**
- * Reads the layout version. Throws `ERR_BUSY` if the database has another reader. Two checks look for other readers,
- * and both are needed. Without `readerList()`, LMDB blocks for ten seconds if a reader in another container has the
- * same pid. Without `numReaders`, two processes could open the database if its lock file allows several readers.
+ * Reads the layout version. Throws `ERR_BUSY` if the database has another reader, as it can if the folder's lock was
+ * removed. Without `readerList()`, LMDB blocks for ten seconds if that reader has the same pid in another container.
+ * Without `numReaders`, two processes could open the database if its lock file allows several readers.
  */
 function readLayout(database: LmdbDatabase, path: string): number | undefined {
   try {

@@ -46,16 +46,13 @@ function otherProgram(folder: string, maxReaders: number): TestProcess {
   return new TestProcess(process.execPath, ['-e', script])
 }
 
-/** Expects that opening fails, and that no file in the folder is created, removed or written. */
+/** Expects that opening fails, and that the folder has the same files afterward, none of them written. */
 async function expectRefusal(folder: string, code: string, message: RegExp): Promise<void> {
   const describeFile = async (name: string): Promise<unknown> => {
     const path = join(folder, name)
     return [name, (await stat(path)).mtimeMs, await readFile(path, 'base64')]
   }
-  const snapshot = async (): Promise<unknown> => [
-    (await stat(folder)).mtimeMs,
-    await Promise.all((await readdir(folder)).map(describeFile)),
-  ]
+  const snapshot = async (): Promise<unknown> => Promise.all((await readdir(folder)).map(describeFile))
   const before = await snapshot()
   await expect(LmdbStorage.open(folder, { onFailure })).rejects.toMatchObject({
     code,

@@ -2,6 +2,7 @@ import { scheduler } from 'node:timers/promises'
 import { HearsayError } from 'hearsay-common'
 import { fileError, rethrowLater } from 'hearsay-common/io'
 import type { RecordStorage, StorageWrite } from '../../core/record-storage.ts'
+import type { Lock } from '../../host/host.ts'
 import { MAX_KEY_LENGTH } from './lmdb-codec.ts'
 import { assertFreeSpace, commit, type LmdbDatabase, openDatabase } from './lmdb-file.ts'
 import { LAYOUT, LAYOUT_KEY } from './lmdb-layout.ts'
@@ -27,6 +28,7 @@ const MAX_CHUNK_BYTES = 1 << 16
 /** Stores records in an LMDB file that survives crashes and power loss. See `README.md`. */
 export class LmdbStorage implements RecordStorage {
   readonly #database: LmdbDatabase
+  readonly #lock: Lock
   readonly #folder: string
   readonly #onFailure: (error: HearsayError) => void
   /** The writes in the running commit. If the commit fails, they are kept for a retry. */
@@ -37,8 +39,9 @@ export class LmdbStorage implements RecordStorage {
   #isClosed = false
   #hasFailed = false
 
-  private constructor(database: LmdbDatabase, folder: string, { onFailure }: LmdbStorageOptions) {
+  private constructor(database: LmdbDatabase, lock: Lock, folder: string, { onFailure }: LmdbStorageOptions) {
     this.#database = database
+    this.#lock = lock
     this.#folder = folder
     this.#onFailure = onFailure
   }
@@ -50,8 +53,9 @@ export class LmdbStorage implements RecordStorage {
    *   cannot be loaded; `ERR_DISK_FULL` if it is new and less than 64 KiB is free; `ERR_NO_SUCH_FILE` if the parent
    *   folder does not exist; `ERR_CORRUPT` if the file is truncated or damaged; `ERR_FILE` for other I/O errors.
    */
-  static open(folder: string, options: LmdbStorageOptions): Promise<LmdbStorage> {
-    return openDatabase(folder, (database) => new LmdbStorage(database, folder, options))
+  static async open(folder: string, options: LmdbStorageOptions): Promise<LmdbStorage> {
+    const { database, lock } = await openDatabase(folder)
+    return new LmdbStorage(database, lock, folder, options)
   }
 
   /**
@@ -118,7 +122,7 @@ export class LmdbStorage implements RecordStorage {
   async #close(): Promise<void> {
     await this.#flushing
     this.#isClosed = true
-    await this.#database.close()
+    await this.#database.close().finally(() => this.#lock.close())
   }
 
   #closedError(): HearsayError {
