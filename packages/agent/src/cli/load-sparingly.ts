@@ -6,7 +6,7 @@ const HEAP_FLAGS = ['--semi-space-growth-factor=1', '--heap-growing-percent=50']
 const COMPILERS = ['sparkplug', 'turbofan']
 
 /** The newest major version of Node.js on which these flags were tested. */
-const MAX_NODE_VERSION = 24
+const MAX_NODE_VERSION = 26
 
 /** Keeps V8's heap small from now on, and turns its compilers off while `load` imports modules. */
 export async function loadSparingly<T>(load: () => Promise<T>): Promise<T> {

@@ -18,11 +18,12 @@ it('sees the results of earlier and later listeners, and keeps once(), off() and
   expect(emitter.off('a', second).listenerCount('a')).toBe(0)
 })
 
-it('calls a listener from once() only once, even if Node.js renames its wrapper', () => {
+// regression: socket-once-leaks-on-node-26
+it('calls and removes a listener from once(), whatever Node.js calls its wrapper', () => {
   let calls = 0
   const emitter = new EventEmitter().once('a', () => calls++)
   Object.defineProperty(emitter.rawListeners('a')[0], 'name', { value: 'renamed' })
   interceptListeners(emitter, (_event, _args, call) => call())
   for (let i = 0; i < 2; i++) emitter.emit('a')
-  expect(calls).toBe(1)
+  expect([calls, emitter.listenerCount('a')]).toEqual([1, 0])
 })

@@ -28,15 +28,16 @@ export function interceptListeners(
 
 function install(emitter: EventEmitter, events: readonly string[] | undefined): Set<Interceptor> {
   const interceptors = new Set<Interceptor>()
+  /** A listener from `once()` removes itself, but the emitter holds its wrapper. */
+  const wrappers = new WeakMap<Listener, Listener>()
   const isWanted = (event: unknown): event is string => typeof event === 'string' && (events?.includes(event) ?? true)
   const wrap = (event: string, listener: Listener): Listener => {
     const wrapper: Listener = (...args) => {
-      // A listener from `once()` tries to remove itself, but the emitter holds this wrapper.
-      if (listener.name === 'bound onceWrapper') emitter.removeListener(event, wrapper)
       let call = (): unknown => listener.apply(emitter, args)
       for (const intercept of interceptors) call = intercept.bind(undefined, event, args, call)
       return call()
     }
+    if (listener.listener !== undefined) wrappers.set(listener, wrapper)
     return Object.assign(wrapper, { listener: listener.listener ?? listener })
   }
   const define = (key: string | symbol, value: unknown): unknown =>
@@ -52,6 +53,8 @@ function install(emitter: EventEmitter, events: readonly string[] | undefined): 
       add(event, isWanted(event) && typeof listener === 'function' ? wrap(event, listener) : listener),
     )
   }
+  const remove = emitter.removeListener.bind(emitter)
+  define('removeListener', (event: string, listener: Listener) => remove(event, wrappers.get(listener) ?? listener))
   define(INTERCEPTORS, interceptors)
   return interceptors
 }
