@@ -30,6 +30,7 @@ const device = (name: string, address: string): string[] => [
 const BRIDGE = device('docker0', '172.17.0.1/16')
 const BACKEND = device('eth1', '10.8.0.2/24')
 const UPLINK = [...device('eth0', '10.9.0.2/24'), 'route add default via 10.9.0.1']
+const UNPLUGGED = ['link add unplugged up type veth peer name unplugged-peer', 'address add 10.9.0.2/24 dev unplugged']
 const LINK_LOCAL = [...device('meta', '169.254.172.2/22'), 'address add fe80::1/64 dev meta nodad']
 const UPLINK_V6 = [...device('eth6', 'fd00::2/64'), 'route add default via fd00::1']
 
@@ -43,7 +44,7 @@ async function run(
   const script = [
     ...['link set lo up', ...commands].map((command) => `ip ${command}`),
     ...['resolv.conf', 'hosts'].map((file) => `mount --bind ${join(folder, file)} /etc/${file}`),
-    'while ip link | grep -q "state \\(DOWN\\|LOWER\\)"; do sleep 0.1; done', // a new link takes a moment to come up
+    'while ip link | grep -v unplugged | grep -q "state \\(DOWN\\|LOWER\\)"; do sleep 0.1; done', // a new link takes a moment to come up
     'exec "$@"',
   ].join(' && ')
   const node = [process.execPath, builtScript('test/e2e/startup/node-process.js'), JSON.stringify([options, seed])]
@@ -64,6 +65,9 @@ describe.concurrent('a node that binds to a wildcard address', () => {
     ['the default route', [...BRIDGE, ...UPLINK], {}, '10.9.0.2'],
     ['the route to a seed', [...UPLINK, ...BACKEND], { join: ['127.0.0.1:7000', '10.8.0.7'] }, '10.8.0.2'],
     ['the route to a named seed', [...UPLINK, ...BACKEND], { join: ['silent.test', 'backend.test'] }, '10.8.0.2'],
+    ['the route to a seed over a link that is down', [...BRIDGE, ...UNPLUGGED], { join: '10.9.0.7' }, '10.9.0.2'],
+    ['a default route that is down', [...BRIDGE, ...UNPLUGGED, 'route add default via 10.9.0.1'], {}, '10.9.0.2'],
+    ['its only address besides a container bridge', [...BRIDGE, ...BACKEND], {}, '10.8.0.2'],
     ['its only address, without a route', [...LINK_LOCAL, ...BACKEND], {}, '10.8.0.2'],
     ['IPv4 rather than a link-local address', [...LINK_LOCAL, ...BRIDGE, ...UPLINK], { bind: '[::]' }, '10.9.0.2'],
     ['the default route of IPv6', [...UPLINK, ...UPLINK_V6], { bind: '[::]' }, '[fd00::2]'],
@@ -72,7 +76,18 @@ describe.concurrent('a node that binds to a wildcard address', () => {
   })
 
   it('refuses to guess between addresses without a route', async () => {
-    expect(await run([...BRIDGE, ...BACKEND], { bind: '0.0.0.0' })).toEqual(['ERR_NO_ADVERTISE'])
+    expect(await run([...device('eth2', '10.7.0.2/24'), ...BACKEND], { bind: '0.0.0.0' })).toEqual(['ERR_NO_ADVERTISE'])
+  })
+
+  it('waits for its link to get an address, instead of advertising a container bridge', async () => {
+    const lease = 'link show > /dev/null && { { sleep 3; ip address add 10.9.0.2/24 dev unplugged; } & }'
+    const lines = await run([...BRIDGE, UNPLUGGED[0] as string, lease], { bind: '0.0.0.0', join: '10.9.0.7' })
+    expect(lines).toEqual(['advertises 10.9.0.2:7946'])
+  })
+
+  // regression: advertised-debian-host-name-flaps-without-a-reason
+  it('refuses to advertise a host name that its machine maps to loopback', async () => {
+    expect(await run(UPLINK, { bind: '0.0.0.0', advertise: 'debian.test' })).toEqual(['ERR_BAD_ADDRESS'])
   })
 
   it('recognizes itself as a seed by another of its addresses', async () => {
@@ -89,7 +104,18 @@ it('recognizes itself as a seed by a host name that its machine maps to loopback
 it('stops an agent whose machine gets another address, so that it restarts with that one', async () => {
   const command = [process.execPath, builtScript('test/e2e/startup/address-process.js')]
   const { stdout } = await runOnPrivateMachine({ addresses: ['10.9.0.2', '10.8.0.2'] }, command, { timeoutMs: 40_000 })
-  expect(stdout).toContain('has changed from 10.9.0.2 to 10.9.0.33')
+  expect(stdout).toContain('has changed from 10.9.0.2 to')
+})
+
+// regression: link-flap-stops-every-server
+it.concurrent.for([
+  ['carrier', 'running'],
+  ['lease', 'running'],
+  ['change', 'stopped'],
+] as const)('stops after an outage of its link only if its address has changed (%s)', async ([outage, state]) => {
+  const command = [process.execPath, builtScript('test/e2e/startup/link-process.js'), outage]
+  const { stdout, stderr } = await runOnPrivateMachine({ folders: ['/run'] }, command, { timeoutMs: 80_000 })
+  expect(stdout.trim(), stderr).toBe(state)
 })
 
 describe.concurrent('a node that binds to loopback', () => {

@@ -2,9 +2,10 @@ import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { isIP, isIPv6 } from 'node:net'
 import { networkInterfaces } from 'node:os'
-import { HearsayError, type HostPort, isUnspecified, parseIp } from 'hearsay-common'
+import { assertNotAborted, HearsayError, type HostPort, isUnspecified, parseIp } from 'hearsay-common'
 import { sleep } from 'hearsay-common/node'
 import { lookUpHost } from './discovery/look-up-host.ts'
+import { isLoopbackHost, type NodeOptions } from './options.ts'
 
 /**
  * Addresses for finding the default route. They are reserved for documentation (RFC 3849, RFC 5737), so a route lookup
@@ -13,6 +14,10 @@ import { lookUpHost } from './discovery/look-up-host.ts'
 const BEYOND_DEFAULT_ROUTE = ['2001:db8::1', '198.51.100.1']
 /** Matches link-local addresses (fe80::/10 and 169.254.0.0/16), which are valid only on one network segment. */
 const LINK_LOCAL = /^(?:fe[89ab].:|169\.254\.)/i
+/** Matches the interfaces through which a host reaches its own containers and virtual machines. */
+const LOCAL_BRIDGE = /^(?:docker|br-[\da-f]{12}$|podman|cni|virbr|lx[cd]br|incusbr)/
+/** How long a node with seeds waits for its machine to get an address, and how often it looks. */
+const LINK = { timeoutMs: 30_000, pollMs: 250 } as const
 /** How long a starting node waits for a seed's host name to resolve. */
 const LOOKUP_TIMEOUT_MS = 1000
 
@@ -20,11 +25,17 @@ const LOOKUP_TIMEOUT_MS = 1000
  * Resolves the host name in an `advertise` option to an IP address. The address family (IPv4 or IPv6) must be
  * compatible with `bind`.
  *
- * @throws {HearsayError} `ERR_BAD_ADDRESS` if the name has no such address.
+ * @throws {HearsayError} `ERR_BAD_ADDRESS` if the name has no such address, or if it means only this machine.
  */
 export async function resolveAdvertiseAddress(bind: HostPort, { host, port }: HostPort): Promise<HostPort> {
   if (parseIp(host) !== undefined) return { host, port }
-  const found = await lookUpHost(host).catch(() => [])
+  const all = await lookUpHost(host).catch(() => [])
+  // Debian and Ubuntu map a machine's own name to 127.0.1.1.
+  const found = all.filter((one) => !isLoopbackHost(one) || isLoopbackHost(bind.host) || host === 'localhost')
+  if (found.length === 0 && all.length > 0) {
+    const problem = `advertise "${host}" resolves to the loopback address ${all[0]}, which other machines cannot reach`
+    throw new HearsayError('ERR_BAD_ADDRESS', `${problem}: remove advertise, use an IP address, or correct /etc/hosts`)
+  }
   const ofBindFamily = found.find((address) => isIPv6(address) === isIPv6(bind.host))
   const address = ofBindFamily ?? (bind.host === '::' ? found[0] : undefined)
   if (address !== undefined) return { host: address, port }
@@ -34,37 +45,50 @@ export async function resolveAdvertiseAddress(bind: HostPort, { host, port }: Ho
 
 /**
  * Returns the address that a node advertises by default. If `bind` is a wildcard, picks the interface that leads to a
- * seed, or else the interface with the default route.
+ * seed, or else the interface with the default route. If the machine has no network yet, a node with seeds waits for it.
  *
  * @throws {HearsayError} `ERR_NO_ADVERTISE` if the machine has no usable address, or if it has several and the routing
- *   table does not single one out.
+ *   table does not single one out; `ERR_ABORTED`.
  */
-export async function defaultAdvertiseAddress(bind: HostPort, seeds: readonly HostPort[]): Promise<HostPort> {
+export async function defaultAdvertiseAddress(
+  bind: HostPort,
+  seeds: readonly HostPort[],
+  { join = [], signal }: Pick<NodeOptions, 'join' | 'signal'>,
+): Promise<HostPort> {
   const ip = parseIp(bind.host)
   if (ip === undefined || !isUnspecified(ip)) return bind
-  const candidates = Object.values(networkInterfaces())
-    .flatMap((addresses) => addresses ?? [])
-    .filter(({ internal, family }) => !internal && (family === 'IPv4' || ip.length === 16)) // :: accepts both families
-    .map(({ address }) => address)
-    .filter((address) => !LINK_LOCAL.test(address))
-  const host = candidates.length > 1 ? await chooseByRoute(candidates, seeds) : candidates[0]
-  if (host !== undefined) return { host, port: bind.port }
-  const problem = candidates.length === 0 ? 'has no external address' : `has the addresses ${candidates.join(', ')}`
-  const advice = 'set the advertise option to the address at which other members reach this node'
-  throw new HearsayError('ERR_NO_ADVERTISE', `bind is ${bind.host}, and this machine ${problem}: ${advice}`)
-}
-
-async function chooseByRoute(candidates: readonly string[], seeds: readonly HostPort[]): Promise<string | undefined> {
-  const firstRouted = async (targets: readonly string[]): Promise<string | undefined> => {
-    const sources = await Promise.all(targets.map(sourceAddressTo))
-    return sources.find((source) => source !== undefined && candidates.includes(source))
+  const isUsable = (address: string | undefined): address is string =>
+    address !== undefined &&
+    !isLoopbackHost(address) &&
+    !LINK_LOCAL.test(address) &&
+    (ip.length === 16 || !isIPv6(address)) // :: accepts both families
+  // The routes come first, because the list of interfaces omits a link without a carrier.
+  const routeTo = async (targets: readonly string[]): Promise<string | undefined> =>
+    (await Promise.all(targets.map(sourceAddressTo))).find(isUsable)
+  const hosts = seeds.map(({ host }) => host).filter((host) => !isLoopbackHost(host))
+  const numeric = hosts.filter((host) => isIP(host) !== 0)
+  for (let waitedMs = 0; ; waitedMs += LINK.pollMs) {
+    const listed = Object.entries(networkInterfaces())
+      .flatMap(([name, addresses = []]) => addresses.map((address) => ({ ...address, name })))
+      .filter(({ internal, address }) => !internal && isUsable(address))
+    const candidates = listed.filter(({ name }) => !LOCAL_BRIDGE.test(name)).map(({ address }) => address)
+    const names = listed.length > 1 ? hosts.filter((host) => isIP(host) === 0) : []
+    const host =
+      (await routeTo(numeric)) ??
+      (await routeTo(await lookUpBriefly(names))) ??
+      (await routeTo(BEYOND_DEFAULT_ROUTE)) ??
+      (candidates.length === 1 && numeric.length === 0 ? candidates[0] : undefined)
+    if (host !== undefined) return { host, port: bind.port }
+    if (join.length === 0 || waitedMs >= LINK.timeoutMs) {
+      const found = candidates.length === 0 ? 'no external address' : `the addresses ${candidates.join(', ')}`
+      const problem = `bind is ${bind.host}, and this machine has ${numeric.length > 0 ? 'no route to a seed' : found}`
+      const advice =
+        'check its network, or set the advertise option to the address at which other members reach this node'
+      throw new HearsayError('ERR_NO_ADVERTISE', `${problem}: ${advice}`)
+    }
+    await sleep(LINK.pollMs)
+    assertNotAborted(signal)
   }
-  const hosts = seeds.map(({ host }) => host)
-  return (
-    (await firstRouted(hosts.filter((host) => isIP(host) !== 0))) ??
-    (await firstRouted(await lookUpBriefly(hosts.filter((host) => isIP(host) === 0)))) ??
-    (await firstRouted(BEYOND_DEFAULT_ROUTE))
-  )
 }
 
 async function lookUpBriefly(names: readonly string[]): Promise<string[]> {
@@ -73,7 +97,7 @@ async function lookUpBriefly(names: readonly string[]): Promise<string[]> {
 }
 
 /** Returns the local address that the OS would use to reach `target`. Sends no packets. */
-async function sourceAddressTo(target: string): Promise<string | undefined> {
+export async function sourceAddressTo(target: string): Promise<string | undefined> {
   const socket = createSocket(isIPv6(target) ? 'udp6' : 'udp4')
   try {
     socket.bind({ port: 0, exclusive: true }) // otherwise a node:cluster worker would get the primary's socket

@@ -1,7 +1,6 @@
-import { isIP } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { crc32 } from 'node:zlib'
-import { assertNotAborted, HearsayError, type NodeWarning, parseAddress } from 'hearsay-common'
+import { assertNotAborted, HearsayError, type HostPort, type NodeWarning, parseAddress, parseIp } from 'hearsay-common'
 import { detached } from 'hearsay-common/io'
 import { setCrc32 } from '../codec/index.ts'
 import { setSha256 } from '../core/sha256.ts'
@@ -9,7 +8,7 @@ import { lifecycleOf } from '../node/leave.ts'
 import type { AnyPlugin, Plugin } from '../node/plugin.ts'
 import { startNode } from '../node/start-node.ts'
 import type { HearsayNode } from '../assembly/plan-node.ts'
-import { defaultAdvertiseAddress, resolveAdvertiseAddress } from './advertise-address.ts'
+import { defaultAdvertiseAddress, resolveAdvertiseAddress, sourceAddressTo } from './advertise-address.ts'
 import { applicationId, mayHaveMembers, membersMarker, WorkerSeedSource } from './local-peers.ts'
 import { nativeSha256 } from './node-crypto.ts'
 import { checkNodeOptions, isLoopbackHost, type NodeOptions, planSocketNode } from './options.ts'
@@ -98,7 +97,7 @@ export async function openNode<const P extends readonly AnyPlugin[] = []>(
   const { plan, seeds, isKeyPrivate, ...checked } = checkNodeOptions(options)
   const dataDir = options.dataDir === undefined ? undefined : await prepareDataDir(options.dataDir)
   const advertise = await (checked.advertise === undefined
-    ? defaultAdvertiseAddress(checked.bind, seeds)
+    ? defaultAdvertiseAddress(checked.bind, seeds, options)
     : resolveAdvertiseAddress(checked.bind, checked.advertise))
   const { bind, portCount } = checked
   const application = portCount > 1 || (bind.port === 0 && options.bind === undefined) ? applicationId() : undefined
@@ -107,6 +106,7 @@ export async function openNode<const P extends readonly AnyPlugin[] = []>(
   const isLocalSeed = plan.settings.join.length === 0 && bind.port > 0 && isLoopbackHost(advertise.host)
   const isMarked = isLocalSeed && portCount === 1
   const isAddressNew = bind.port === 0 || (isMarked ? !mayHaveMembers(bind) : isLocalSeed && application !== undefined)
+  const isGuarded = !isLoopbackHost(advertise.host) && (await isOwnAddress(advertise.host))
   const sockets = { ...checked, advertise, isAddressNew }
   setSha256(nativeSha256)
   setCrc32(crc32)
@@ -125,15 +125,8 @@ export async function openNode<const P extends readonly AnyPlugin[] = []>(
     settings: { ...settings, isKeyPrivate },
     plugins: [
       processWarnings(),
-      loopbackWarning(),
-      ...(isLoopbackHost(advertise.host)
-        ? []
-        : [
-            addressGuard(
-              advertise.host,
-              seeds.map((seed) => seed.host),
-            ),
-          ]),
+      loopbackWarning(seeds),
+      ...(isGuarded ? [addressGuard(advertise.host)] : []),
       ...(secret?.plugins ?? []),
       ...(isMarked ? [membersMarker(bind)] : []),
       ...plugins,
@@ -141,15 +134,19 @@ export async function openNode<const P extends readonly AnyPlugin[] = []>(
   })) as HearsayNode<P>
 }
 
-/** Returns a plugin that warns if this node advertises a loopback address to a member on another machine. */
-function loopbackWarning(): Plugin {
+/** Returns a plugin that warns if this node advertises a loopback address, and has a member or a seed on another machine. */
+function loopbackWarning(seeds: readonly HostPort[]): Plugin {
   return {
     name: 'loopback-warning',
     setup(context) {
       context.onEvent((event) => {
-        if (event.type !== 'join' || !isLoopbackAddress(context.node.address) || isLocal(event.member.address)) return
-        const problem = `this node advertises ${context.node.address}, which members on other machines, such as ${event.member.name}, cannot reach`
-        const advice = 'set bind to an address of this machine that they can reach, or to 0.0.0.0'
+        if (event.type !== 'join' || !isLoopbackHost(hostOf(context.node))) return
+        // The other member may advertise a loopback address too, so only the seed shows where it runs.
+        const remote = [hostOf(event.member), ...seeds.map(({ host }) => host)].find(isRemote)
+        if (remote === undefined) return
+        const problem = `this node advertises ${context.node.address}, which members on other machines, such as ${remote}, cannot reach`
+        const advice =
+          'set bind to an address of this machine that they can reach, or to 0.0.0.0, and do not advertise a loopback address'
         context.warn({ code: 'ERR_NO_ADVERTISE', message: `${problem}: ${advice}` })
       })
       return {}
@@ -158,34 +155,41 @@ function loopbackWarning(): Plugin {
 }
 
 /**
- * Returns a plugin that stops the node if its machine's IP address changes, so that a restart picks up the new address.
- * Otherwise the node would stay a member through its outgoing connections, although no peer can reach its advertised
- * address.
+ * Returns a plugin that stops the node once members reach it at another address, so that a restart picks that one up.
+ * Otherwise the node would stay a member through its outgoing connections, and keep a dead address in DNS.
  *
- * The plugin also stops the node if the machine gains an address that is in `seeds`, while the advertised address is
- * not. Such a node started before its intended address was assigned.
+ * The loss of the address proves nothing, because a DHCP client also drops it while the link is down. A member must
+ * answer while the address is gone.
  */
-function addressGuard(advertised: string, seeds: readonly string[]): Plugin {
-  const before = localHosts()
-  const isNew = (ip: string): boolean =>
-    !before.includes(ip) && isIP(ip) === isIP(advertised) && !/^(169\.254|fe80)/.test(ip)
+function addressGuard(advertised: string): Plugin {
   return {
     name: 'address-guard',
     setup(context) {
-      context.onEvent(({ type }) => {
-        if ((type !== 'health' && type !== 'transport') || !before.includes(advertised)) return
-        const now = localHosts()
-        const isListedInstead = (ip: string): boolean => seeds.includes(ip) && !seeds.includes(advertised)
-        const next = now.find((ip) => isNew(ip) && (!now.includes(advertised) || isListedInstead(ip)))
-        if (next === undefined) return
+      const { node } = context
+      let checking: Promise<unknown> | undefined
+      const check = async (): Promise<void> => {
+        if (await isOwnAddress(advertised)) return
+        const others = node.members().filter((member) => member.status === 'alive' && hostOf(member) !== advertised)
+        const { joined } = await node.join(others.slice(0, 3).map(({ address }) => address))
+        const next = joined[0] && (await sourceAddressTo(parseAddress(joined[0]).host))
+        if (!next || (await isOwnAddress(advertised)) || node.isClosed) return
         const message = `this machine's address has changed from ${advertised} to ${next}, so the node stops: start it again`
         context.warn({ code: 'ERR_NO_ADVERTISE', message, cause: new HearsayError('ERR_NO_ADVERTISE', message) })
-        const { onFailure = () => void context.node.close() } = lifecycleOf(context.node)
+        const { onFailure = () => void node.close() } = lifecycleOf(node)
         onFailure('changed address')
+      }
+      const done = (): undefined => (checking = undefined)
+      context.onEvent(({ type }) => {
+        if (type === 'health' || type === 'transport') checking ??= check().then(done, done)
       })
       return {}
     },
   }
+}
+
+/** Asks the routing table, because the list of interfaces omits a link without a carrier. */
+async function isOwnAddress(host: string): Promise<boolean> {
+  return (await sourceAddressTo(host)) === host
 }
 
 function localHosts(): string[] {
@@ -196,10 +200,10 @@ function localHosts(): string[] {
   }
 }
 
-function isLoopbackAddress(address: string): boolean {
-  return isLoopbackHost(parseAddress(address, 0).host)
+function hostOf({ address }: { readonly address: string }): string {
+  return parseAddress(address, 0).host
 }
 
-function isLocal(address: string): boolean {
-  return isLoopbackAddress(address) || localHosts().includes(parseAddress(address, 0).host)
+function isRemote(host: string): boolean {
+  return parseIp(host) !== undefined && !isLoopbackHost(host) && !localHosts().includes(host)
 }
