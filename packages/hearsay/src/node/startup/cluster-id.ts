@@ -94,12 +94,13 @@ export class ClusterId {
 
   /**
    * Returns whether all seeds have been replaced, so that no current seed is in `known`. The node's own address is
-   * ignored, unless it is the only seed.
+   * ignored only if both lists have two more seeds. Otherwise, replacing or adding a single server would count.
    */
   hasOtherSeeds(known: readonly string[]): boolean {
     const { seeds, isSelf } = this.#context
-    const others = seeds().every(isSelf) ? seeds() : seeds().filter((seed) => !isSelf(seed))
-    return others.length > 0 && known.length > 0 && !others.some((seed) => known.includes(seed))
+    const isLong = [seeds(), known].every((list) => list.filter((seed) => !isSelf(seed)).length >= 2)
+    const current = seeds().filter((seed) => !isLong || !isSelf(seed))
+    return current.length > 0 && known.length > 0 && !current.some((seed) => known.includes(seed))
   }
 
   /**

@@ -236,6 +236,16 @@ describe('a durable folder', () => {
   })
 })
 
+// regression: replacing-one-dead-server-locks-the-survivor-out
+it.for(['a b', 'a'])('a server with the seeds "%s" keeps its data if a new server starts before it', async (seeds) => {
+  const net = dataNetwork()
+  const old = await net.createNode({ name: 'a', join: seeds.split(' ') })
+  await net.settle((await openFlags(net, old)).set('db', 'a'))
+  await net.settle(old.leave())
+  await net.settle((await net.createNode({ name: 'c', join: ['a', 'c'] })).ready())
+  expect((await openFlags(net, await net.restart(old, { join: ['a', 'c'] }))).get('db')?.text).toBe('a')
+})
+
 // regression: clean-shutdown-exits-1-after-a-short-pause
 it('a singleton does not blame a short pause for the leave that follows it', async () => {
   const net = virtualNetwork({ plugins: [singleton()] })

@@ -1,4 +1,6 @@
 import { expect, it } from 'vitest'
+import { parseAddress } from 'hearsay-common'
+import type { Plugin } from '../plugin.ts'
 import { store } from '../../plugins.ts'
 import { virtualNetwork } from '../../testing/index.ts'
 
@@ -21,6 +23,40 @@ it('finds a restarted seed while probes wait for a frozen member', async () => {
     await net.settle(reopened.ready())
     expect(reopened.get('k')?.text).toBe('v')
   }
+})
+
+// regression: discovery-program-runs-twice-a-second
+it.for([
+  ['exec:find', ['a', 'b'], 8],
+  ['exec:find', ['b'], 8],
+  ['b:7946', ['b'], 28],
+] as const)('looks up %s, which lists %s, at most %i times a minute while b is away', async ([text, names, max]) => {
+  const net = virtualNetwork()
+  let lookups = 0
+  const find = async () => (lookups++, names.map((name) => parseAddress(name, 7946)))
+  const discovery: Plugin = { name: 'find', setup: ({ membership }) => (membership.addSeeds({ text, find }), {}) }
+  const other = await net.createNode({ name: 'b' })
+  await net.settle((await net.createNode({ name: 'a', plugins: [discovery] })).ready())
+  await net.advance(60_000)
+  await net.settle(other.leave())
+  for (const awayMs of [30_000, 600_000]) {
+    await net.advance(awayMs)
+    lookups = 0
+    await net.advance(60_000)
+    expect(lookups).toSatisfy((count: number) => count > 1 && count <= max)
+  }
+})
+
+// regression: joined-node-says-it-starts-a-cluster
+it('does not say that it starts a cluster after it has joined one without its seeds', async () => {
+  const net = virtualNetwork()
+  const running = await net.createNode()
+  const node = await net.createNode({ name: 'b', join: ['gone', 'b'] })
+  const warnings: string[] = []
+  node.on('warning', ({ code }) => warnings.push(code))
+  await net.settle(node.join(running.address)) // as the search of a seed's other ports does
+  await net.advance(30_000)
+  expect(warnings).not.toContain('ERR_NO_SEED')
 })
 
 it.each([

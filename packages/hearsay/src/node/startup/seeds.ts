@@ -70,6 +70,7 @@ export class Seeds {
   readonly #lookups = new Map<string, Promise<unknown>>()
   #startup: Startup | undefined
   #hasJoined = false
+  #hasFounded = false
   #isUdpBlocked: boolean
   #nextJoinAt = 0
   #isStopped = false
@@ -222,13 +223,14 @@ export class Seeds {
     const { swim, serf, clusterId, run, invite, warn } = this.#context
     const host = this.#host
     const at = (address: string): PeerId => this.#peerAt(address) as PeerId
+    const machines = (): number =>
+      new Set([...swim.layer.members()].filter(isLive).map(({ peer }) => host.network.book.hostOf(peer))).size
     return {
       now: () => host.now(),
       random: () => host.random(),
       schedule: (delayMs, action) => host.schedule(delayMs, action),
       liveCount: () => swim.layer.liveCount,
-      machines: () =>
-        new Set([...swim.layer.members()].filter(isLive).map(({ peer }) => host.network.book.hostOf(peer))).size,
+      machines,
       isAlive: (address) => swim.layer.isAliveAt(this.#peerAt(address)),
       lookUp: (seed, purpose) => void this.#lookUpSeed(seed, purpose),
       join: (address) => void this.#join(address, at(address)),
@@ -247,6 +249,7 @@ export class Seeds {
         // record.
         const member = this.#hasJoined ? undefined : swim.layer.randomLive()
         if (member !== undefined) this.#joinMember(member)
+        this.#hasFounded = hasFounded
         if (hasFounded) clusterId.found()
         for (const { code, message, advice } of this.findings())
           warn({ code, message: `${message}; ${advice}`, peer: 'seeds' })
@@ -264,7 +267,8 @@ export class Seeds {
         const failures = describe(seeds.outcomes.filter(({ reason }) => reason !== undefined))
         const message = `no seed could be joined: ${failures}; this node starts the cluster, and keeps trying them`
         if (finding !== undefined) warn({ code: finding.code, message: `${finding.message}; ${finding.advice}` })
-        else if (state === 'ready' && !hasMetSeed && failures !== '') warn({ code: 'ERR_NO_SEED', message })
+        else if (this.#hasFounded && !hasMetSeed && failures !== '' && machines() === 1)
+          warn({ code: 'ERR_NO_SEED', message })
       },
     }
   }

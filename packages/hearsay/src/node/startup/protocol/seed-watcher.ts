@@ -69,6 +69,8 @@ export class SeedWatcher {
   #departed: { readonly name: string; readonly address: string; readonly until: number }[] = []
   #retryMs: number
   #lostAt = Number.NEGATIVE_INFINITY
+  /** When the missing seeds may be looked up again, between two rounds. */
+  #lookUpAt = 0
   /** Whether the current and the next round of join attempts also include the seeds that are already members. */
   #forces = { current: true, next: true }
   #wasAlone = true
@@ -211,6 +213,7 @@ export class SeedWatcher {
   /** Call it when a member is suspected or gone. */
   onMemberLost(): void {
     this.#lostAt = this.#env.now()
+    this.#lookUpAt = 0
     this.#watch()
     if (this.#owner.hasCluster) return
     // Forget the old outcomes of seeds that are not alive, and try those seeds again. The outcomes may be stale,
@@ -278,11 +281,24 @@ export class SeedWatcher {
     if (rank < (isRecent ? WATCHERS.recent : WATCHERS.later)) {
       // A seed may return at a new address, so its name is resolved again. To limit lookups, that happens only soon
       // after a member was lost, or while no seed is running.
-      if (isRecent || missing.length === watched.length)
+      if ((isRecent || missing.length === watched.length) && missing.length > 0 && now >= this.#lookUpAt) {
+        this.#lookUpAt = now + this.#lookupDelayMs(missing)
         for (const { seed } of sampleItems(missing, BATCH, this.#random)) env.lookUp(seed, 'watch')
+      }
       for (const address of sampleItems(absent, BATCH, this.#random)) env.probe(address)
     }
     if (missing.length + absent.length + this.#departed.length > 0) this.#watch()
+  }
+
+  /**
+   * Returns the delay until the next lookup of missing seeds. It grows with their absence, because a lookup may run a
+   * program. A returning seed finds this node if it is a seed too. Otherwise a host name is looked up often enough for
+   * the seed's grace period.
+   */
+  #lookupDelayMs(missing: readonly { readonly seed: number }[]): number {
+    const { seeds, swim } = this.#options
+    const isAwaited = !this.#owner.isSeed && missing.every(({ seed }) => !seeds[seed]?.text.startsWith('exec:'))
+    return Math.min((this.#env.now() - this.#lostAt) / 2, isAwaited ? graceOf(swim) / 2 : MAX_RETRY_MS.member)
   }
 
   /**
