@@ -170,6 +170,13 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
         : undefined,
       areRecordsSigned: signed !== undefined,
       isHearsay: (meta: Uint8Array) => instanceIn(meta) !== undefined,
+      locate: (peer: PeerId) => {
+        const isKnown = peer === host.network.self || this.#directory.nameAt(peer) !== undefined
+        return {
+          host: host.network.book.hostOf(peer),
+          zone: isKnown ? this.#directory.locationAt(peer).zone : undefined,
+        }
+      },
       metaSize: (meta: Uint8Array) => withoutTrailer(meta).length,
       formerIncarnation: ({ node, meta }: Alive): number | undefined => {
         const former = this.#serf.layer.member(node)

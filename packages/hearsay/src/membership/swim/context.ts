@@ -56,6 +56,8 @@ export class SwimContext {
   admission: AdmissionRules | undefined
   /** The probe order shared with other hearsay nodes. Undefined if this node always uses memberlist's probe order. */
   schedule: Schedule | undefined
+  /** Undefined if this node cannot tell on which machines the members run. */
+  isolation: { onTraffic(from: PeerId): void; delaysVerdict(row: Row): boolean } | undefined
   /** Increases when a member joins, disappears or changes its metadata. */
   revision = 0
   /** The time at which the most recent ack arrived, even if that ack was late. */

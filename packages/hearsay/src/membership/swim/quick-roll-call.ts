@@ -23,7 +23,8 @@ interface Absentee {
  *
  * At each new suspicion, this node pings all members. It keeps pinging the silent members, both directly and through
  * the members that have answered. After the pause tolerance, it declares the silent members dead. If no member answers,
- * this node gossips no verdict, because it may itself be cut off (see docs/decisions/0025).
+ * this node gossips no verdict, because it may itself be cut off. Among more than two machines, it then keeps pinging
+ * instead (see docs/decisions/0025).
  */
 export class QuickRollCall {
   readonly #context: SwimContext
@@ -63,7 +64,7 @@ export class QuickRollCall {
   }
 
   onTimer(): void {
-    const { env, table, options, toleranceMs, leaving, live, node: from } = this.#context
+    const { env, table, options, toleranceMs, leaving, live, isolation, node: from } = this.#context
     // End the roll call early if only one member is silent and a suspicion is already under way, because enough members
     // remain to confirm that suspicion as usual.
     const isSingle = ++this.#rounds === 2 && this.#absent.size === 1 && live >= 4 && table.alive < table.live
@@ -71,14 +72,13 @@ export class QuickRollCall {
     for (const [peer, absentee] of [...this.#absent]) {
       const { node, incarnation, calls } = absentee
       const row = table.find(node)
-      const lastCallMs = (calls - 1) * options.probeTimeoutMs
       const isSame = table.isLiveUpTo(row, incarnation) && table.peer(row) === peer
-      if (!isSame || lastCallMs >= toleranceMs) this.#absent.delete(peer)
+      const isDue = isSame && (calls - 1) * options.probeTimeoutMs >= toleranceMs && !isolation?.delaysVerdict(row)
+      if (!isSame || isDue) this.#absent.delete(peer)
       else this.#call(row, absentee)
       // A silent member is suspected before it is declared dead. If gossip still reaches it, it can refute the
       // suspicion.
-      if (isSame && lastCallMs >= toleranceMs)
-        this.#rules.onDead({ tag: SWIM_TAGS.dead, incarnation, node, from }, row, table.alive > 1)
+      if (isDue) this.#rules.onDead({ tag: SWIM_TAGS.dead, incarnation, node, from }, row, table.alive > 1)
       else if (isSame && calls >= 2 && table.isAlive(row))
         this.#rules.accuse({ tag: SWIM_TAGS.suspect, incarnation, node, from })
     }
@@ -96,7 +96,7 @@ export class QuickRollCall {
     const request: IndirectPing = { ...fields, tag: SWIM_TAGS.indirectPing, target, nack: false }
     for (const helper of this.#context.sample(options.indirectChecks, isPresent))
       env.send(table.peer(helper), request, transports.channelTo(table.peer(helper)))
-    const isLast = (absentee.calls - 1) * options.probeTimeoutMs >= options.pauseToleranceMs
+    const isLast = absentee.calls - 1 === Math.ceil(options.pauseToleranceMs / options.probeTimeoutMs)
     if (options.streamPing && (absentee.calls === 2 || isLast))
       env.send(target, { ...fields, tag: SWIM_TAGS.streamPing, expectsReply: true } as StreamPing, 'stream')
   }

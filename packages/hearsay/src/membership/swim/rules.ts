@@ -239,6 +239,11 @@ export class StateRules {
     invariant(suspicion !== undefined && table.state(row) === 'suspect', 'a suspicion and its timer end together')
     if (!this.#notifier.sendFinalNotice(row, suspicion)) {
       if (suspicion.verdict !== undefined) return this.onDead(suspicion.verdict, row)
+      if (this.#context.isolation?.delaysVerdict(row) === true) {
+        suspicion.extend(env.now(), options.probeTimeoutMs)
+        this.#notifier.onActive(row) // so that it can refute as soon as the network is back
+        return this.#arm(row, suspicion)
+      }
       // A node whose probes fail although acks still arrive is behind with its messages, unless members lie to it.
       const isBehind =
         awareness.score > 0 && env.now() - lastAckAt < suspicion.elapsedMs(env.now()) && !areRecordsSigned

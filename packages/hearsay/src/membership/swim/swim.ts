@@ -37,6 +37,7 @@ import { ProbeSchedule } from './probe-schedule.ts'
 import { TransportHealth } from './transport-health.ts'
 import { Prober } from './prober.ts'
 import { PushPullExchange, type StartupExchange, type StateProvider } from './push-pull.ts'
+import { Isolation, type Locality } from './isolation.ts'
 import { MAX_SMALL_CLUSTER, QuickRollCall } from './quick-roll-call.ts'
 import { RollCall } from './roll-call.ts'
 import { StateRules } from './rules.ts'
@@ -90,6 +91,8 @@ export interface SwimIdentity {
    * members are hearsay nodes. If this option is omitted, memberlist's rules always apply.
    */
   readonly isHearsay?: ((meta: Uint8Array) => boolean) | undefined
+  /** Returns where a node runs. With it, a node that hears no other machine takes no quick verdict. */
+  readonly locate?: (peer: PeerId) => Locality
   /**
    * Enables admission control, which defends against fake members. `secureRandom` returns a uint32 that other members
    * cannot predict. Default: off.
@@ -169,6 +172,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     this.#prober.randomSequence = identity.admission?.secureRandom
     this.#admission = identity.admission && this.#createAdmission()
     this.#context.admission = this.#admission
+    this.#context.isolation = identity.locate && new Isolation(this.#context, identity.locate)
     if (identity.isHearsay && options.pauseToleranceMs > 0)
       this.#context.schedule = new ProbeSchedule(this.#context, identity.isHearsay)
   }
@@ -423,6 +427,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
   }
 
   onMessage(from: PeerId, message: SwimMessage): void {
+    this.#context.isolation?.onTraffic(from)
     this.#rollCall?.onTraffic(from)
     this.#quickRollCall?.onTraffic(from)
     switch (message.tag) {
@@ -647,7 +652,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
    */
   #onObserverNack(sequence: number): void {
     const row = this.#observers?.onNack(sequence)
-    if (row === undefined) return
+    if (row === undefined || this.#context.isolation?.delaysVerdict(row) === true) return
     const verdict = this.#rules.declareDead(row)
     if (!this.#context.areRecordsSigned) this.#gossip.sendToAll(verdict, MAX_VERDICT_RECIPIENTS)
   }

@@ -17,10 +17,10 @@ export class Reachability {
   readonly #maxPauseMs: () => number
   readonly #onChange: (peer: PeerId, isReachable: boolean) => void
   /**
-   * The members that have not answered a ping on a connection. `since` is the time of the first ping. `isRunning` is
-   * set once the member has sent a datagram, and `isCutOff` once the member counts as unreachable.
+   * The members that have not answered a ping on a connection. `since` is the time of the first ping. `heardAt` is
+   * that of the member's first datagram since then. `isCutOff` is set once the member counts as unreachable.
    */
-  readonly #silent = new Map<PeerId, { readonly since: number; isRunning: boolean; isCutOff: boolean }>()
+  readonly #silent = new Map<PeerId, { readonly since: number; heardAt?: number; isCutOff: boolean }>()
   #hasTimer = false
 
   constructor(env: Env<RingMessage>, maxPauseMs: () => number, onChange: (peer: PeerId, isReachable: boolean) => void) {
@@ -36,7 +36,7 @@ export class Reachability {
   /** Pings a member until it answers. */
   check(peer: PeerId): void {
     if (this.#silent.has(peer)) return
-    this.#silent.set(peer, { since: this.#env.now(), isRunning: false, isCutOff: false })
+    this.#silent.set(peer, { since: this.#env.now(), isCutOff: false })
     this.#env.send(peer, { tag: RING_TAGS.ping }, 'connection')
     this.#setTimer()
   }
@@ -46,9 +46,9 @@ export class Reachability {
    * node's own network.
    */
   onComplaint(from: PeerId, peers: readonly PeerId[]): void {
-    if (this.#silent.get(from)?.isRunning !== true) for (const peer of peers) this.check(peer)
+    if (this.#silent.get(from)?.heardAt === undefined) for (const peer of peers) this.check(peer)
     const silent = this.#silent.get(from)
-    if (silent !== undefined) silent.isRunning = true
+    if (silent !== undefined) silent.heardAt ??= this.#env.now()
   }
 
   onPong(peer: PeerId): void {
@@ -68,7 +68,9 @@ export class Reachability {
       const ms = this.#env.now() - silent.since
       this.#env.send(peer, { tag: RING_TAGS.ping }, 'connection')
       if (ms >= MIN_TIMEOUT_MS / 3) this.#env.send(peer, { tag: RING_TAGS.unreachable }, 'datagram')
-      if (silent.isCutOff || !silent.isRunning || ms < Math.max(MIN_TIMEOUT_MS, this.#maxPauseMs())) continue
+      // After an outage, the first datagram arrives before the connection has recovered.
+      const isRunning = this.#env.now() - (silent.heardAt ?? Number.POSITIVE_INFINITY) >= MIN_TIMEOUT_MS / 3
+      if (silent.isCutOff || !isRunning || ms < Math.max(MIN_TIMEOUT_MS, this.#maxPauseMs())) continue
       silent.isCutOff = true
       this.#onChange(peer, false)
     }

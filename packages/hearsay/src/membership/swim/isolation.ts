@@ -1,0 +1,73 @@
+import type { PeerId } from '../../core/env.ts'
+import type { SwimContext } from './context.ts'
+import type { Row } from './members.ts'
+
+/** Where the node at an address runs. `zone` is undefined if the address is not a member's, and empty if it is not set. */
+export interface Locality {
+  readonly host: string
+  readonly zone: string | undefined
+}
+
+/** The ways to tell machines apart. Containers have an IP address each, so only a zone can show that they share a machine. */
+const DOMAINS = ['host', 'zone'] as const
+
+/**
+ * Tells whether this node may be the one that is cut off. If it hears none of two or more other machines, its own network
+ * is far more likely to have failed than all of them (see docs/decisions/0025).
+ */
+export class Isolation {
+  readonly #context: SwimContext
+  readonly #locate: (peer: PeerId) => Locality
+  /** When a message last came from another host, and from another zone. */
+  readonly #heardAt = { host: Number.NEGATIVE_INFINITY, zone: Number.NEGATIVE_INFINITY }
+  /** When such a message last ended a long silence. */
+  readonly #regainedAt = { ...this.#heardAt }
+  #own: Locality | undefined
+
+  constructor(context: SwimContext, locate: (peer: PeerId) => Locality) {
+    this.#context = context
+    this.#locate = locate
+  }
+
+  get #self(): Locality {
+    return (this.#own ??= this.#locate(this.#context.env.self))
+  }
+
+  onTraffic(from: PeerId): void {
+    const sender = this.#locate(from)
+    const now = this.#context.env.now()
+    for (const domain of DOMAINS) {
+      if (sender[domain] === undefined || sender[domain] === this.#self[domain]) continue
+      if (this.#isSilent(domain, now)) this.#regainedAt[domain] = now
+      this.#heardAt[domain] = now
+    }
+  }
+
+  /**
+   * Returns whether this node must not declare a suspect dead yet. Once the network is back, every suspect gets the pause
+   * tolerance to answer. The delay ends with the longest suspicion timeout. It does not apply to a suspect that has
+   * refused a connection, because a refusal needs a working network.
+   */
+  delaysVerdict(row: Row): boolean {
+    const { env, table, toleranceMs } = this.#context
+    const now = env.now()
+    const suspicion = table.suspicion(row)
+    if (toleranceMs === 0 || suspicion === undefined || suspicion.hasWitness || suspicion.graceMs(now, 1) <= 0)
+      return false
+    const isCutOff = (domain: keyof Locality): boolean =>
+      this.#isSilent(domain, now) || now - this.#regainedAt[domain] < toleranceMs
+    if (!DOMAINS.some(isCutOff)) return false
+    const live = [...table.rows()].filter((other) => table.isLive(other) && !this.#context.isExcluded(other))
+    const others = live.map((other) => this.#locate(table.peer(other))).filter(({ host }) => host !== this.#self.host)
+    const zones = new Set(others.map(({ zone }) => zone))
+    const hasOwnZone = zones.delete(this.#self.zone)
+    if (zones.size >= 2 && isCutOff('zone')) return true
+    return hasOwnZone && new Set(others.map(({ host }) => host)).size >= 2 && isCutOff('host')
+  }
+
+  /** The silence is a little shorter than the pause tolerance, so that it is over before any verdict is due. */
+  #isSilent(domain: keyof Locality, now: number): boolean {
+    const { pauseToleranceMs, probeTimeoutMs } = this.#context.options
+    return now - this.#heardAt[domain] >= pauseToleranceMs - probeTimeoutMs
+  }
+}
