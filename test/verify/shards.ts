@@ -19,7 +19,7 @@ export const SHARDS: Readonly<Record<string, Shard>> = {
   protocols: shard(
     2,
     `aggregation consistency determinism documents endpoints ledger operation-counts overlays override-rules
-    partition pubsub reconcile relay rolling-restart rumors scuttlebutt shrink silent-machine startup-model stock store-regions store
+    partition pubsub reconcile relay rolling-restart rumors scuttlebutt short-outage shrink silent-machine startup-model stock store-regions store
     topic-routing values fuzz-structure maelstrom ownership-model api-types vectors consistent-hash-vectors
     crdt-vectors gossipsub-vectors maelstrom-vectors negentropy-vectors phi-vectors riblt-vectors siphash-vectors`,
   ),
@@ -40,7 +40,7 @@ export const SHARDS: Readonly<Record<string, Shard>> = {
     2,
     'dashboard-heap consumer platforms recipes runbooks package site quick-starts plugins playground dashboard sweep',
   ),
-  load: shard(1, 'overload ring replicas storm hostile-clients blocked-event-loop sigterm start'),
+  load: shard(1, 'overload ring replicas storm hostile-clients blocked-event-loop sigterm start start-together'),
   planner: shard(1, 'plan'),
   speed: shard(1, 'versus-brokers idle-cost population scale'),
   rivals: shard(1, 'packet-path versus-gossipsub versus-serf'), // these fail on a busy machine

@@ -9,7 +9,7 @@ import { type MapNode, mapPlugins, MapWorkload } from './workload.ts'
 
 /** The number of workers on each host. */
 const LAYOUTS = {
-  'one host': [[1], [2], [3], [4]],
+  'one host': [[1], [2], [3], [4], [6]],
   hosts: [
     [1, 1],
     [1, 1, 1],
@@ -44,7 +44,6 @@ function slowStorage(delayMs: () => number, onStep: () => void): Plugin {
       const pause = (): Promise<void> => new Promise((resolve) => host.schedule(delayMs(), () => resolve(onStep())))
       host.openStorage = async (...args) => {
         const storage = await open(...args)
-        if (!args[0].includes('/maps/')) return storage // the others are only locks
         const [write, close] = [storage.write.bind(storage), storage.close?.bind(storage)]
         let flushed = pause()
         await flushed
@@ -74,8 +73,10 @@ export async function runDisks(
   const latency = pick([0.2, 2, 10], random)
   const flushMs = pick([1, 5, 30], random)
   let onStep = (): void => {}
+  /** Whether every step of the disks takes the same time, so that processes which collide once collide again. */
+  let isInStep = false
   const storage = slowStorage(
-    () => randomInt(random, flushMs + 1),
+    () => (isInStep ? flushMs : randomInt(random, flushMs + 1)),
     () => onStep(),
   )
   const plugins = [...mapPlugins(), storage] as const
@@ -103,14 +104,18 @@ export async function runDisks(
   const startLoad = (): void => {
     stopLoad = net.setInterval(() => void pick(workers, random).workload?.act(random, 2), 150 / workers.length)
   }
-  const start = async (worker: Worker): Promise<void> => {
+  const startNode = async (worker: Worker): Promise<MapNode> => {
     const { name, host } = worker
     const join = layout.length === 1 ? [] : workers.map((other) => other.name)
     const options = { name, join, zone: `h${host}`, dataDir: '/data', disk: disks[host], clockOffsetMs: offsets[host] }
     const node = (worker.node = await (worker.node ? net.restart(worker.node, options) : net.createNode(options)))
     node.on('warning', ({ code, message }) => /INTERNAL|FILE/.test(code) && problems.push(message))
-    worker.workload = new MapWorkload(node, history, history.members.length, () => net.now)
+    return node
   }
+  const open = (worker: Worker): void => {
+    worker.workload = new MapWorkload(worker.node as MapNode, history, history.members.length, () => net.now)
+  }
+  const start = (worker: Worker): Promise<void> => startNode(worker).then(() => open(worker))
   const startAll = (some: readonly Worker[], spreadMs = pick([1, 50, 1000], random)): Promise<unknown> =>
     Promise.all(some.map((worker) => net.sleep(randomInt(random, spreadMs)).then(() => start(worker))))
   const kill = (worker: Worker, isPowerCut = false): void => {
@@ -180,9 +185,22 @@ export async function runDisks(
     for (const { node } of running()) node?.bootstrap() // after a power cut, the seeds are silent
     await recover()
   }
+  /** Opens the map on several workers at the same instant, among the empty copies that larger starts have left. */
+  const startTogether = async (): Promise<void> => {
+    for (const some of layout.length === 1 ? [someOf(workers), someOf(workers), workers] : [workers]) {
+      await disturb(async () => {
+        await stop(running())
+        await Promise.all(some.map(async (worker) => (await startNode(worker)).ready()))
+        isInStep = true
+        some.forEach(open)
+      })
+      isInStep = false
+    }
+  }
   /** The last two need several hosts. */
   const rounds: Readonly<Record<string, () => Promise<void>>> = {
     restart: () => disturb(restart),
+    'start together': startTogether,
     async 'full stop'() {
       await disturb(() => anyMoment().then(() => stop(running())))
       await skip(pick(ABSENCES_MS, random))
@@ -238,7 +256,7 @@ export async function runDisks(
     await disturb(() => startAll(workers, 1))
     startLoad()
     for (let left = 3; left > 0; left--) {
-      played.push(pick(Object.keys(rounds).slice(0, layout.length === 1 ? 4 : undefined), random))
+      played.push(pick(Object.keys(rounds).slice(0, layout.length === 1 ? 5 : undefined), random))
       await net.sleep(500)
       await rounds[played.at(-1) as string]?.()
     }

@@ -297,11 +297,51 @@ describe('servers that run while others are down', () => {
     const servers = await filled(3)
     const { map, node } = servers.at(0)
     servers.kill([1, 2])
-    expect(await servers.codeOf(map.clear())).toBe('ERR_UNAVAILABLE')
+    expect(await servers.codeOf(map.clear({ timeoutMs: 40_000 }))).toBe('ERR_UNAVAILABLE')
     for (const name of ['n1', 'n2']) await servers.net.settle(node.remove(name, { prune: true }))
     await servers.net.until(() => servers.losses > 0)
     await servers.net.settle(map.clear())
     expect(await servers.keys(await servers.start([1]))).toEqual([])
+  })
+
+  it('serve the other keys while some wait for silent disks, and make no later worker wait again', async () => {
+    const servers = await filled(5)
+    const { map } = servers.at(0)
+    for (const index of [3, 4]) servers.net.cutPower(servers.at(index).node)
+    await servers.net.advance(10_000)
+    const read = (key: string) => map.get(key, { timeoutMs: 500 }).catch(() => 'waits')
+    const values = await servers.net.settle(Promise.all(KEYS.map(read)))
+    const served = KEYS.filter((key, i) => values[i] === key)
+    expect(values.filter((value) => value === 'waits')).toHaveLength(KEYS.length - served.length)
+    expect(served.length / KEYS.length).toSatisfy((share: number) => share > 0.8 && share < 1)
+    await servers.net.advance(25_000)
+    const startedAt = servers.net.now
+    expect(await servers.keys(await servers.start([5]))).toEqual(served)
+    expect(servers.net.now - startedAt).toBeLessThan(2000)
+  })
+
+  it.for([
+    ['silent', 'cutPower'],
+    ['refusing', 'crash'],
+  ] as const)('wait 30 seconds in all for a %s host after a stop of all', async ([, end]) => {
+    const servers = await filled(2)
+    for (const index of [0, 1]) servers.net[end](servers.at(index).node)
+    const startedAt = servers.net.now
+    expect(await servers.keys(await servers.start([0]))).toEqual(KEYS)
+    expect(servers.net.now - startedAt).toSatisfy((ms: number) => ms >= 30_000 && ms < 33_000)
+  })
+
+  // regression: workers-mistake-each-others-search-for-a-stranger
+  it.for([1, 2, 3, 4, 5])('become ready if they open the map at the same instant (seed %i)', async (seed) => {
+    const net = virtualNetwork({ seed, plugins: [shardedMap()] })
+    const disk = new MemoryDisk()
+    for (const size of [6, 1, 2, 3, 2]) {
+      for (let i = 0; i < size; i++) await net.createNode({ dataDir: '/data', disk })
+      await net.settle(Promise.all(net.nodes.map((node) => node.ready())))
+      await net.settle(Promise.all(net.nodes.map((node) => node.shardedMap('m').ready({ timeoutMs: 5000 }))))
+      await net.advance(2000)
+      for (const node of net.nodes) net.crash(node)
+    }
   })
 
   it('report a loss when the others return with empty disks', async () => {

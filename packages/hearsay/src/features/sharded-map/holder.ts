@@ -10,9 +10,10 @@ import type { ShardedMapEvents } from './api.ts'
 import type { MapDirectory } from './map-directory.ts'
 import type { ReplicationEvent } from './protocol/protocol.ts'
 import type { ReplicatedShards } from './protocol/replicated-shards.ts'
-import { type Replication, TOMBSTONE_MS } from './protocol/replication.ts'
+import { type Replication, SILENCE_MS, TOMBSTONE_MS } from './protocol/replication.ts'
 import type { ReplicationLayer } from './protocol/replication-layer.ts'
 import { type Dot, Entry } from './protocol/shard-copy.ts'
+import type { View } from './protocol/view.ts'
 
 const MAX_TOMBSTONES = 100_000
 /** A map may keep one tombstone for every this many bytes of `maxBytes`. Tombstones do not use up `maxBytes`. */
@@ -43,6 +44,10 @@ export interface HolderOptions {
    * wins.
    */
   merge(ours: Uint8Array, theirs: Uint8Array): Uint8Array | undefined
+  /** Returns for how long this node has suspected a member that has not answered since, in milliseconds. */
+  silentMs(instance: number): number
+  /** Returns how long this node has waited for its seeds before it had a cluster, in milliseconds. */
+  seedWaitMs(): number
   onStop(): void
 }
 
@@ -92,7 +97,8 @@ export class Holder extends BaseRing<ShardedMapEvents> {
       fatalBytes,
       favorsUsed: () => this.purpose !== 'cache',
       register,
-      graceMs: graceOf(plugin.settings.swim),
+      silentMs: (instance) => options.silentMs(instance),
+      diskWaitMs: (...change) => this.#diskWaitMs(...change),
       wallClock: () => host.wallClock(),
       elapsed: () => host.elapsed(),
       hasQuorum,
@@ -287,6 +293,17 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     return !this.context.hasVote() && (!isConfirmed || placement.candidates.length > 0)
   }
 
+  /**
+   * Returns how long a view change waits for the members that may have run after this one. At a start, they have
+   * already been silent while the node waited for its seeds. But a live member may still be about to open its copy.
+   */
+  #diskWaitMs({ members }: View, isColdStart: boolean): number {
+    const graceMs = graceOf(this.plugin.settings.swim)
+    if (!isColdStart) return graceMs
+    const hasAll = members.filter(({ hasDisk }) => hasDisk).length >= this.plugin.membership.swim.layer.liveCount
+    return Math.max(SILENCE_MS - this.options.seedWaitMs(), hasAll ? 0 : graceMs)
+  }
+
   /** Schedules one call of {@link onProgress} for all events of the current event-loop callback. */
   #scheduleProgress(): void {
     if (this.#isProgressDue) return
@@ -327,8 +344,8 @@ export class Holder extends BaseRing<ShardedMapEvents> {
 
   /** Warns when the map starts serving without the keys that are only on missing members' disks. */
   #reportAway(): void {
-    const { awaited, restoredIn } = this.shards
-    if (this.requiresQuorum || restoredIn === undefined) return
+    const { awaited, restoredIn, hasUnavailable } = this.shards
+    if (hasUnavailable || restoredIn === undefined) return
     if (awaited.some(({ id }) => !this.#away.has(id)))
       this.context.warn(
         'ERR_UNAVAILABLE',

@@ -80,14 +80,14 @@ export class MapDirectory implements Directory {
     })
   }
 
-  search(claimed: ReadonlySet<number>, onDone: (isBusy: boolean) => void): void {
+  search(known: Set<number>, onDone: (isBusy: boolean) => void): void {
     const step = async (): Promise<void> => {
       let busy: string | undefined
       for (const id of await this.#list()) {
-        if (this.#isClosed || claimed.has(id) || [...this.#open.keys()].some(({ ids }) => ids[0] === id)) continue
+        if (this.#isClosed || known.has(id) || [...this.#open.keys()].some(({ ids }) => ids[0] === id)) continue
         const copy = await this.#read(id)
         if (copy === 'busy') busy = this.#pathOf(id)
-        else if (copy?.ids.length === 1) await this.#close(copy)
+        else if (copy?.ids.length === 1) await this.#close(copy).then(() => known.add(id))
         else if (copy !== undefined) this.#run(() => this.#replication?.adopt(copy))
       }
       this.busy = busy

@@ -159,8 +159,10 @@ export class MapService {
     const shards = this.#shards
     const { slot, sequence, operations } = batch
     const shard = shards.open(id)
-    if (shard === undefined)
-      return shards.availabilityOf(id) === 'unavailable' ? failure(this.#holder.unavailable()) : RETRY
+    if (shard === undefined) {
+      const isFinal = this.#holder.requiresQuorum && shards.availabilityOf(id) === 'unavailable'
+      return isFinal ? failure(this.#holder.unavailable()) : RETRY
+    }
     const isLazyBatch = operations.every(isLazy)
     const recorded = sequence > 0 ? shards.local.resultOf(id, slot, sequence) : undefined
     if (recorded === 'superseded') return { status: STATUSES.superseded, body: NOTHING }
@@ -269,7 +271,7 @@ export class MapService {
   }
 
   /**
-   * Handles a call of `SCAN_METHOD`. The response is empty while this node is taking shards over. Otherwise it has the
+   * Handles a call of `SCAN_METHOD`. The response is empty while this node waits for some shards. Otherwise it has the
    * digest of the view, the number of owners, the next shard, the number of keys, and for `keys` the keys.
    */
   async scan(request: ByteReader): Promise<Uint8Array> {
@@ -283,7 +285,8 @@ export class MapService {
     if (lazy.length > 0) await Promise.all(lazy.map((shard) => new Promise((resolve) => shard.afterPending(resolve))))
     if (restoredIn === undefined || shards.restoredIn !== restoredIn || !ownership.isReady || !ownership.isInTerm)
       return NOTHING
-    if (shards.awaited.length > 0 && this.#holder.requiresQuorum)
+    if (shards.hasUnavailable && !this.#holder.requiresQuorum) return NOTHING
+    if (shards.hasUnavailable)
       throw new HearsayError(
         'ERR_UNAVAILABLE',
         `some keys of ${this.subject} are only on failed members: see node.findings()`,

@@ -160,7 +160,7 @@ describe.each([{}, QUORUM])('a sharded map with %o', (options) => {
     const client = await add({ ...options, weight: 0 })
     await net.advance(8000)
     for (const { node } of members.slice(0, 2)) net.crash(node)
-    await net.advance(15_000)
+    await net.advance(options === QUORUM ? 15_000 : 35_000) // only on one host is a refusal proof of an exit
     expect(client.warnings).toContain('ERR_KEYS_LOST')
   })
 
@@ -390,10 +390,20 @@ describe('a sharded map', () => {
     expect(await net.settle(Promise.all(writes))).toEqual(KEYS.map(() => ({ value: 2, ttlMs: Infinity })))
   })
 
-  it('serves again within 15 seconds after all other members have died', async () => {
+  it('serves again within 15 seconds after all other members of its host have died', async () => {
+    useOneHost()
     const { net, members, all } = await start(4)
     for (const { node } of members.slice(1)) net.crash(node)
     expect(new Set(await all((key) => members[0].map.set(key, 1, { timeoutMs: 15_000 })))).toEqual(new Set([true]))
+  })
+
+  it.for(['crash', 'cutPower'] as const)('serves all keys 30 seconds after a %s of all other hosts', async (end) => {
+    const { net, members, all } = await start(4)
+    const startedAt = net.now
+    for (const { node } of members.slice(1)) net[end](node)
+    await all((key) => members[0].map.set(key, 1, { timeoutMs: 35_000 }))
+    expect(net.now - startedAt).toBeGreaterThan(30_000)
+    expect(members[0].warnings).toContain('ERR_KEYS_LOST')
   })
 })
 

@@ -56,9 +56,11 @@ export interface StoredCopy {
 export interface Directory {
   /**
    * Passes each copy that is not in use to `Replication.adopt()`.
+   * @param known - The ids of the copies to skip. The search adds those that it finds empty. It must lock a copy to look
+   *   at it, so two members that looked again and again could forever take each other for a process outside the view.
    * @param onDone - Is told whether a process outside the view has a copy open.
    */
-  search(claimed: ReadonlySet<number>, onDone: (isBusy: boolean) => void): void
+  search(known: Set<number>, onDone: (isBusy: boolean) => void): void
   /** Empties and closes a copy that was taken over from an ended process, so that another process can reuse it. */
   release(copy: StoredCopy): void
 }

@@ -33,6 +33,8 @@ interface Outage {
   readonly missing: ReadonlySet<number>
   /** Those of the missing members that will not return. */
   readonly lost: ReadonlySet<number>
+  /** Those of the missing members for which no shard waits: they are lost, or have been silent for too long. */
+  readonly abandoned: ReadonlySet<number>
 }
 
 /**
@@ -46,6 +48,8 @@ interface Outage {
 export class History {
   /** The ids of the members that are known not to return. */
   readonly exited: Set<number> = new Set()
+  /** The ids of the members that have been silent for so long that their shards are served without them. */
+  readonly timedOut: Set<number> = new Set()
   #settled = 0
   #views: PastView[] = []
   /**
@@ -72,7 +76,7 @@ export class History {
   }
 
   add(view: View): void {
-    this.#insert([{ view, uncollected: new Set(view.members.map(({ id }) => id)) }])
+    this.#insert([{ view, uncollected: idsOf(view.members) }])
   }
 
   /** Returns whether a member is in any of the views. */
@@ -108,6 +112,7 @@ export class History {
     this.#forgotten = Math.max(this.#forgotten, other.#forgotten)
     this.#collect(other.#collected)
     for (const id of other.exited) this.exited.add(id)
+    for (const id of other.timedOut) this.timedOut.add(id)
   }
 
   /**
@@ -118,21 +123,24 @@ export class History {
     const kept = awaited.map((outage) => ({ view: outage.view, uncollected: outage.missing }))
     const earlier = this.#views.filter((past) => past.view.hasDisks && past.view.number < view.number)
     this.#collect(earlier.map((past) => [past.view.digest, past.view.number]))
-    this.#views = [...kept, { view, uncollected: new Set(view.members.map(({ id }) => id)) }]
+    this.#views = [...kept, { view, uncollected: idsOf(view.members) }]
     this.#settled = view.number
-    for (const id of this.exited) if (!kept.some(({ uncollected }) => uncollected.has(id))) this.exited.delete(id)
+    for (const ids of [this.exited, this.timedOut])
+      for (const id of ids) if (!kept.some(({ uncollected }) => uncollected.has(id))) ids.delete(id)
   }
 
   /**
    * @param present - The members of the current view, and those whose disks they have.
-   * @param isExclusive - Whether a shard waits for a missing member until that is known to have exited.
+   * @param isExclusive - Whether copies must not diverge, so that a shard waits even if it has an older copy.
    */
   outagesIn(present: ReadonlySet<number>, isExclusive: boolean): Outages {
-    for (const id of present) this.exited.delete(id)
+    const { exited, timedOut } = this
+    for (const id of present) for (const ids of [exited, timedOut]) ids.delete(id)
     const outages = this.#views.map(({ view, uncollected }) => {
       const missing = view.members.filter(({ id }) => uncollected.has(id) && !present.has(id))
-      const lost = missing.filter(({ id, hasDisk }) => !(isExclusive || hasDisk) || this.exited.has(id))
-      return { view, missing: new Set(missing.map(({ id }) => id)), lost: new Set(lost.map(({ id }) => id)) }
+      const abandoned = missing.filter(({ id }) => exited.has(id) || timedOut.has(id))
+      const lost = abandoned.filter(({ id, hasDisk }) => exited.has(id) || !hasDisk)
+      return { view, missing: idsOf(missing), lost: idsOf(lost), abandoned: idsOf(abandoned) }
     })
     return new Outages(
       outages.filter(({ view, missing }) => view.mayBeOnlyOn(missing)),
@@ -190,7 +198,8 @@ export class History {
     for (const number of [this.#settled, this.#views.length]) into.integer(number)
     for (const { view, uncollected } of this.#views) {
       view.write(into)
-      for (const { id } of view.members) into.integer(uncollected.has(id) ? 1 + Number(this.exited.has(id)) : 0)
+      for (const { id } of view.members)
+        into.integer(!uncollected.has(id) ? 0 : this.exited.has(id) ? 2 : this.timedOut.has(id) ? 3 : 1)
     }
   }
 
@@ -206,9 +215,9 @@ export class History {
       const uncollected = new Set<number>()
       room -= view.members.length
       for (const { id } of view.members) {
-        const state = from.integer("a member's state", 0, 2)
+        const state = from.integer("a member's state", 0, 3)
         if (state > 0) uncollected.add(id)
-        if (state > 1) history.exited.add(id)
+        if (state > 1) history[state === 2 ? 'exited' : 'timedOut'].add(id)
       }
       history.#views.push({ view, uncollected })
     }
@@ -253,15 +262,17 @@ export class Outages {
 
   /**
    * Returns whether a shard must wait for a missing member.
-   * @param writtenIn - The view of its newest copy, whose owner had collected the writes of all earlier views.
+   * @param copy - Its newest copy. The owner in that copy's view had collected the writes of all earlier views.
    */
-  isAwaited(shard: number, writtenIn: number): boolean {
-    return this.#isExclusive && this.isAway(shard, writtenIn)
+  isAwaited(shard: number, copy: Stamp | undefined): boolean {
+    if (!this.#isExclusive && (copy?.version ?? 0) > 0) return false
+    const writtenIn = this.#isExclusive ? (copy?.view ?? 0) : 0
+    return this.#outages.some((outage) => outage.view.number >= writtenIn && needs(outage, shard, outage.abandoned))
   }
 
   /** Returns whether a missing member may return with writes of a shard. */
-  isAway(shard: number, writtenIn = 0): boolean {
-    return this.#outages.some((outage) => outage.view.number >= writtenIn && isAwaited(outage, shard))
+  isAway(shard: number): boolean {
+    return this.#outages.some((outage) => needs(outage, shard, outage.lost))
   }
 
   /**
@@ -290,7 +301,7 @@ export class Outages {
   *findAwaited(): Work<Outage[]> {
     const found: Outage[] = []
     for (const outage of this.#outages)
-      if (awaitedIn(outage).length > 0 && (yield* someShard(outage.view, (shard) => isAwaited(outage, shard))))
+      if (awaitedIn(outage).length > 0 && (yield* someShard(outage.view, (shard) => needs(outage, shard, outage.lost))))
         found.push(outage)
     return found
   }
@@ -301,8 +312,13 @@ export function awaitedIn({ view, missing, lost }: Outage): ViewMember[] {
   return view.placement.candidates.filter(({ id }) => missing.has(id) && !lost.has(id))
 }
 
-function isAwaited({ view, missing, lost }: Outage, shard: number): boolean {
-  return missing.size > lost.size && view.isOnlyOn(shard, missing) && !view.isOnlyOn(shard, lost)
+/** Returns whether all holders of a shard are missing, and some of them are not among `gone`. */
+function needs({ view, missing }: Outage, shard: number, gone: ReadonlySet<number>): boolean {
+  return missing.size > gone.size && view.isOnlyOn(shard, missing) && !view.isOnlyOn(shard, gone)
+}
+
+function idsOf(members: readonly ViewMember[]): Set<number> {
+  return new Set(members.map(({ id }) => id))
 }
 
 function* someShard(view: View, matches: (shard: number) => boolean): Work<boolean> {

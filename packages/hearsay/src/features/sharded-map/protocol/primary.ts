@@ -99,7 +99,7 @@ export class Primary {
     const shard = this.#table.get(id)
     if (shard !== undefined && shard.state !== 'backup' && shard.preparedIn === view.number) return shard.state
     if (shard !== undefined || participants.some(({ offers }) => offers.has(id))) return 'collected'
-    return outages.isAwaited(id, 0) ? 'unavailable' : 'serving'
+    return outages.isAwaited(id, undefined) ? 'unavailable' : 'serving'
   }
 
   /** Starts to write under a view whose members have all offered their copies. */
@@ -285,7 +285,7 @@ export class Primary {
       }
       if (offer?.view === copy.view && copy.isAt(offer)) equal.push(link)
     }
-    shard.enter(takeover.outages.isAwaited(id, copy.view) ? 'unavailable' : 'serving')
+    shard.enter(takeover.outages.isAwaited(id, copy) ? 'unavailable' : 'serving')
     this.#restore(shard, takeover, equal)
   }
 

@@ -34,8 +34,10 @@ export interface ReplicatedShards {
    * has a reachable copy.
    */
   readonly restoredIn: Ballot | undefined
-  /** The missing members that have the only copies of some keys. With `requireQuorum`, those keys are unavailable. */
+  /** The missing members that have the only copies of some keys. */
   readonly awaited: readonly ViewMember[]
+  /** Whether some of those keys are unavailable. Without `requireQuorum`, they are served empty after a timeout. */
+  readonly hasUnavailable: boolean
   /** Whether a member has failed lately, and so may be serving on the other side of a partition. */
   readonly mayBeSplit: boolean
   /** The ring's clock, in microseconds. */

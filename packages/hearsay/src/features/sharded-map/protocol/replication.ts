@@ -24,6 +24,11 @@ import { advance, TUNING, until, type Work } from './work.ts'
 
 /** How long a tombstone is kept. It is also how long deletions keep leaving tombstones after a member has failed. */
 export const TOMBSTONE_MS = 3_600_000
+/**
+ * Without `requireQuorum`, a shard that has no reachable copy waits until its holders have been silent for this long.
+ * Most outages are shorter, and an empty shard would log users out and let clients overwrite their keys.
+ */
+export const SILENCE_MS = 30_000
 const TIMERS = { tick: 0, step: 1, sweep: 2, reads: 3 } as const
 const MINUTE_MS = 60_000
 /**
@@ -38,8 +43,8 @@ const READS_MS = 5000
 const TOMBSTONE_BYTES = 256
 /** A member that has kept this node waiting for this many ticks may be unreachable. */
 const STALLED_TICKS = 25
-/** The ticks between two searches of the data directory: while a view change waits for a disk, and afterward. */
-const SEARCH_TICKS = { waiting: 2, later: 60 } as const
+/** The ticks between two searches of the data directory: while a view change waits, while a shard does, and afterward. */
+const SEARCH_TICKS = { waiting: 2, unavailable: 10, later: 60 } as const
 /** How far other members can raise the view number per tick. Without a limit, one message could use up all numbers. */
 const MAX_NUMBER_STEP = 0x4000_0000
 /** Another member's clock is ignored if it is more than this far ahead of this node's: a year, in microseconds. */
@@ -59,8 +64,13 @@ export interface ReplicationOwner
   /** Returns a monotonic time in milliseconds that keeps advancing while the process is paused. */
   elapsed(): number
   hasQuorum(): boolean
-  /** How long a view change waits for the missing members that have disks, in milliseconds. */
-  readonly graceMs: number
+  /** Returns for how long this node has suspected a member that has not answered since, in milliseconds. */
+  silentMs(instance: number): number
+  /**
+   * Returns how long a view change waits for the members that may have run after this one, in milliseconds.
+   * @param isColdStart - Whether all members have restarted. Otherwise this one has been paused.
+   */
+  diskWaitMs(view: View, isColdStart: boolean): number
 }
 
 /** One attempt to move the ring to a new view. Any change of the members abandons it, and starts the next. */
@@ -123,6 +133,8 @@ export class Replication implements ReplicatedShards {
   #disk: Disk | undefined
   /** The time at which this node began to wait for members that are down, and whose disks may have newer copies. */
   #waitingSince: number | undefined
+  /** For each awaited member that keeps shards unavailable: when this node gives up on it. */
+  #deadlines = new Map<number, number>()
   /**
    * Whether the other members may have changed the view without this member since its last completed view change. That
    * happens when this process is paused for long.
@@ -265,6 +277,10 @@ export class Replication implements ReplicatedShards {
     return this.#owner.elapsed() < this.#tombstonesUntil || (this.awaited.length > 0 && !this.#owner.register)
   }
 
+  get hasUnavailable(): boolean {
+    return this.#deadlines.size > 0
+  }
+
   get hasDiskFailed(): boolean {
     return this.#disk?.hasFailed === true
   }
@@ -375,7 +391,7 @@ export class Replication implements ReplicatedShards {
     const owner = views[0]?.holdersOf(id)[0]?.instance
     const link = participants.find((other) => other.link.instance === owner)?.link // none if this node was the owner
     const isClean = !this.#mayHaveAborted && (link === undefined || link.committed >= (shard?.changedIn ?? 0))
-    return (allowsPending || isClean) && outages?.isAwaited(id, shard?.copy.view ?? 0) === false
+    return (allowsPending || isClean) && outages?.isAwaited(id, shard?.copy) === false
   }
 
   #markUsed(record: Extract<LinkRecord, { readonly type: 'used' }>): boolean {
@@ -700,39 +716,39 @@ export class Replication implements ReplicatedShards {
   }
 
   /**
-   * Looks for the copies of missing members in the data directory, and waits for the members on other hosts. Returns
-   * the outages that remain.
+   * Looks for the copies of missing members in the data directory. Returns the outages that remain.
    *
-   * The wait is needed if the missing members have all copies of a shard. It is also needed after a pause, or after all
-   * members have stopped. Any missing owner may then have run last, and so have the newest data (Skeen, "Determining
-   * the Last Process to Fail", 1985).
+   * After a pause, or after all members have stopped, it also waits for the members on other hosts. Any missing owner may
+   * then have run last, and so have the newest data (Skeen, "Determining the Last Process to Fail", 1985).
    */
   *#awaitDisks({ present }: ViewChange, view: View, outages: Outages): Work<Outages> {
     const history = this.#history
     const isColdStart = !history.isUnbrokenIn(view)
     const away = yield* outages.findAwaited()
     const mayBeOutdated = (isColdStart || this.#mayHaveMissedViews) && history.lacksOwner(present)
-    const isExpected = mayBeOutdated || away.some((one) => !history.hasCollected(one.view))
-    for (let isDone = !isColdStart && !isExpected && away.length === 0; !isDone; ) {
-      const since = (this.#waitingSince ??= this.#owner.elapsed())
+    const known = new Set(present)
+    for (let isDone = !isColdStart && !mayBeOutdated && away.length === 0; !isDone; ) {
+      const since = (this.#waitingSince ??= this.#env.now())
       let isBusy = this.#disk === undefined ? false : undefined
-      this.#disk?.directory.search(present, (result) => ((isBusy = result), this.#wake()))
+      this.#disk?.directory.search(known, (result) => ((isBusy = result), this.#wake()))
       yield* until(() => isBusy !== undefined)
-      const hasTime = isExpected && this.#owner.elapsed() < since + this.#owner.graceMs
+      const hasTime = mayBeOutdated && this.#env.now() < since + this.#owner.diskWaitMs(view, isColdStart)
       const retryAt = this.#ticks + SEARCH_TICKS.waiting
-      // Keep waiting beyond the grace period while a process that is not a member has a copy open on this host, if that
-      // copy may have the newest data.
+      // Keep waiting for as long as a process that is not a member has a copy open on this host, if that copy may have
+      // the newest data.
       isDone = !hasTime && !(isBusy && (isColdStart || mayBeOutdated))
       if (!isDone) yield* until(() => this.#ticks >= retryAt)
     }
     this.#waitingSince = undefined
     // Make deletions leave tombstones, because a stopped member may return with deleted keys on its disk. The same
     // applies if the history is empty, because the members then cannot know whether such a disk exists.
-    if (isExpected || (view.hasDisks && history.latest === 0)) this.keepTombstones(TOMBSTONE_MS)
-    // If a member has returned under the same name but without its stored copy, that copy is lost and no longer
-    // awaited.
-    for (const { id, name } of away.flatMap(awaitedIn))
-      if (view.members.some((member) => member.name === name && member.hasDisk)) history.exited.add(id)
+    const mayReturn = away.some((one) => one.view.hasDisks && !history.hasCollected(one.view))
+    if (mayBeOutdated || mayReturn || (view.hasDisks && history.latest === 0)) this.keepTombstones(TOMBSTONE_MS)
+    for (const { id, name, hasDisk } of away.flatMap(awaitedIn)) {
+      // If a member has returned under the same name but without its stored copy, that copy is lost.
+      if (hasDisk && view.members.some((member) => member.name === name && member.hasDisk)) history.exited.add(id)
+      else if (isColdStart && mayBeOutdated) history.timedOut.add(id) // the wait above was for its shards too
+    }
     return away.length === 0 ? outages : history.outagesIn(present, false)
   }
 
@@ -750,7 +766,7 @@ export class Replication implements ReplicatedShards {
       change.isBlocked = members.length > 0 && !this.#history.includes(accepted)
       if (!change.isBlocked) return true
       const unknown = members.map(({ name, instance, hasExited }) => {
-        if (hasExited || this.#hasClosed(instance)) this.#history.exited.add(instance)
+        if (hasExited || this.#hasClosed({ instance, hasDisk: false })) this.#history.exited.add(instance)
         return { ...candidate(name), id: instance, instance, host: '', backups: 0, hasDisk: false }
       })
       this.#setAwaited(unknown.filter(({ id }) => !this.#history.exited.has(id)))
@@ -827,22 +843,27 @@ export class Replication implements ReplicatedShards {
     this.#reported = new Set(lost.map(({ id }) => id))
     const awaited = yield* outages.findAwaited()
     this.#setAwaited([...new Map(awaited.flatMap(awaitedIn).map((member) => [member.id, member])).values()])
-    for (const { id, instance } of this.awaited) if (this.#hasClosed(instance)) this.onExited(id)
+    for (const member of this.awaited) if (this.#hasClosed(member)) this.onExited(member.id)
     yield 0 // that may have abandoned this view change
     return awaited
   }
 
   #setAwaited(members: readonly ViewMember[]): void {
+    const now = this.#env.now()
+    const deadlineOf = ({ id, instance }: ViewMember): number =>
+      this.#deadlines.get(id) ?? (this.#owner.register ? Infinity : now + SILENCE_MS - this.#owner.silentMs(instance))
+    const silent = members.filter(({ id }) => !this.#history.timedOut.has(id))
+    this.#deadlines = new Map(silent.map((member) => [member.id, deadlineOf(member)]))
     this.awaited = members
     this.#emit('awaiting')
   }
 
   /**
    * Returns whether a member that is missing from the map has closed the map, and so has discarded its copies. That is
-   * the case if the member's process is still running. Always false without `requireQuorum`.
+   * the case if the member's process is still running, unless it has left the copies on its disk.
    */
-  #hasClosed(instance: number): boolean {
-    if (this.#owner.register === undefined) return false // it has left them on its disk
+  #hasClosed({ instance, hasDisk }: Pick<ViewMember, 'instance' | 'hasDisk'>): boolean {
+    if (hasDisk) return false
     return instance === this.#owner.instance || this.#ownership.hasAnswered(instance)
   }
 
@@ -929,14 +950,24 @@ export class Replication implements ReplicatedShards {
     for (const link of this.#links.values())
       if (link.onTick() >= STALLED_TICKS) this.#ownership.checkConnection(link.peer)
     this.#disk?.onTick()
+    this.#checkDeadlines()
     if (++this.#ticks % 10 !== 0) return
     // Search the data directory again. A paused process that had a copy open may have exited since the last search.
-    if (this.awaited.length > 0 && this.#change.phase === 'settled' && this.#ticks % SEARCH_TICKS.later === 0)
-      this.#disk?.directory.search(this.#change.present, () => {})
+    const isSearchDue = this.#ticks % SEARCH_TICKS[this.hasUnavailable ? 'unavailable' : 'later'] === 0
+    if (this.awaited.length > 0 && this.#change.phase === 'settled' && isSearchDue)
+      this.#disk?.directory.search(new Set(this.#change.present), () => {})
     for (const { peer, isOverdue } of this.#ownership.awaited) if (isOverdue) this.#ownership.checkConnection(peer)
     const isLinked = (instance: number): boolean => [...this.#links.values()].some((link) => link.instance === instance)
-    for (const { id, instance } of this.awaited) if (this.#hasClosed(instance) && !isLinked(instance)) this.onExited(id)
+    for (const one of this.awaited) if (this.#hasClosed(one) && !isLinked(one.instance)) this.onExited(one.id)
     if (this.awaited.length > 0) this.#emit('awaiting')
+  }
+
+  /** Gives up on the members that have been silent for too long. A view change tells the other members. */
+  #checkDeadlines(): void {
+    if (this.#change.phase !== 'settled') return
+    const overdue = [...this.#deadlines].filter(([, deadline]) => deadline <= this.#env.now())
+    for (const [id] of overdue) this.#history.timedOut.add(id)
+    if (overdue.length > 0) this.#restart()
   }
 
   #advanceSweep(): void {
