@@ -103,7 +103,7 @@ export async function runPartitions(
     await recover()
     // Each victim had its own host, so only an operator can distinguish its crash from a firewall.
     if (setup.requireQuorum) for (const { node } of victims) await running[0]?.node.remove(node.name, { prune: true })
-    await lasts(() => running.every(({ workload }) => (workload?.lossAt ?? from) >= from), 10 * SECOND)
+    await lasts(() => running.every(({ workload }) => (workload?.lossAt ?? from) >= from), 35 * SECOND) // silence counts after 30 s
     for (const { client } of victims) faults.push({ kind: 'crash', client, from, to: net.now })
     for (const { node, workload } of running)
       if (workload !== undefined && workload.lossAt < from) problems.push(`${node.name} has not reported a loss`)

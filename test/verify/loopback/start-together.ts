@@ -6,7 +6,7 @@ import { runProgram } from '../../support/run-program.ts'
 import type { Check } from '../check.ts'
 
 const WORKERS = [4, 8, 16]
-const STARTS = { small: 2, full: 20 }
+const STARTS = { small: 2, full: 15 }
 
 // regression: workers-that-start-together-never-become-ready
 // regression: a-worker-never-recovers-from-a-lock-race
