@@ -146,8 +146,8 @@ export interface ShardedMapEntry<T = unknown> {
 export interface ShardedMapEvents extends HandleEvents {
   /**
    * Emitted when some keys have become empty, because all members that had copies of them are gone. Without
-   * `requireQuorum`, those members may just be on the other side of a partition. The keys then return when the
-   * partition heals.
+   * `requireQuorum`, they count as gone after 30 seconds of silence, so they may just be on the other side of a
+   * partition. The keys then return when the partition heals.
    */
   loss: [loss: { readonly members: readonly string[] }]
 }

@@ -25,7 +25,7 @@ const NO_LINKS: readonly Link[] = []
  *
  * - `backup`: another member writes to this copy.
  * - `fetching`: this node is taking the shard over, and needs the newer copies first.
- * - `unavailable`: all holders of some view are missing, and one of them may return. Only with `requireQuorum`.
+ * - `unavailable`: all holders of some view are missing, and one of them may return.
  * - `serving`
  */
 export const SHARD_TRANSITIONS: Readonly<Record<Shard['state'], readonly Shard['state'][]>> = {
