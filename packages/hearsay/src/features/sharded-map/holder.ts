@@ -297,9 +297,9 @@ export class Holder extends BaseRing<ShardedMapEvents> {
    * Returns how long a view change waits for the members that may have run after this one. At a start, they have
    * already been silent while the node waited for its seeds. But a live member may still be about to open its copy.
    */
-  #diskWaitMs({ members }: View, isColdStart: boolean): number {
+  #diskWaitMs({ members }: View, isHostDown: boolean): number {
     const graceMs = graceOf(this.plugin.settings.swim)
-    if (!isColdStart) return graceMs
+    if (!isHostDown) return graceMs
     const hasAll = members.filter(({ hasDisk }) => hasDisk).length >= this.plugin.membership.swim.layer.liveCount
     return Math.max(SILENCE_MS - this.options.seedWaitMs(), hasAll ? 0 : graceMs)
   }

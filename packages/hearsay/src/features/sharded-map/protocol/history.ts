@@ -157,10 +157,12 @@ export class History {
     return this.#views.some(({ view }) => isLast(view) && view.members.some(({ id }) => current.has(id)))
   }
 
-  /** Returns whether an owner with a disk is missing. That owner may know a later view than any present member. */
-  lacksOwner(present: ReadonlySet<number>): boolean {
+  /** Returns the missing owners that have a disk. Each may know a later view than any present member. */
+  missingOwners(present: ReadonlySet<number>): ViewMember[] {
     const isMissing = ({ id, hasDisk }: ViewMember): boolean => hasDisk && !present.has(id) && !this.exited.has(id)
-    return this.#views.some(({ view }) => !this.hasCollected(view) && view.placement.candidates.some(isMissing))
+    return this.#views.flatMap(({ view }) =>
+      this.hasCollected(view) ? [] : view.placement.candidates.filter(isMissing),
+    )
   }
 
   /**

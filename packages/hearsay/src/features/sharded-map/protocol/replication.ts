@@ -68,9 +68,9 @@ export interface ReplicationOwner
   silentMs(instance: number): number
   /**
    * Returns how long a view change waits for the members that may have run after this one, in milliseconds.
-   * @param isColdStart - Whether all members have restarted. Otherwise this one has been paused.
+   * @param isHostDown - Whether all members have stopped, and some have not returned.
    */
-  diskWaitMs(view: View, isColdStart: boolean): number
+  diskWaitMs(view: View, isHostDown: boolean): number
 }
 
 /** One attempt to move the ring to a new view. Any change of the members abandons it, and starts the next. */
@@ -725,14 +725,17 @@ export class Replication implements ReplicatedShards {
     const history = this.#history
     const isColdStart = !history.isUnbrokenIn(view)
     const away = yield* outages.findAwaited()
-    const mayBeOutdated = (isColdStart || this.#mayHaveMissedViews) && history.lacksOwner(present)
+    const missing = isColdStart || this.#mayHaveMissedViews ? history.missingOwners(present) : []
+    const mayBeOutdated = missing.length > 0
+    const hasReturned = ({ name }: ViewMember): boolean => view.members.some((one) => one.name === name && one.hasDisk)
+    const isHostDown = isColdStart && !missing.every(hasReturned)
     const known = new Set(present)
     for (let isDone = !isColdStart && !mayBeOutdated && away.length === 0; !isDone; ) {
       const since = (this.#waitingSince ??= this.#env.now())
       let isBusy = this.#disk === undefined ? false : undefined
       this.#disk?.directory.search(known, (result) => ((isBusy = result), this.#wake()))
       yield* until(() => isBusy !== undefined)
-      const hasTime = mayBeOutdated && this.#env.now() < since + this.#owner.diskWaitMs(view, isColdStart)
+      const hasTime = mayBeOutdated && this.#env.now() < since + this.#owner.diskWaitMs(view, isHostDown)
       const retryAt = this.#ticks + SEARCH_TICKS.waiting
       // Keep waiting for as long as a process that is not a member has a copy open on this host, if that copy may have
       // the newest data.
@@ -744,10 +747,10 @@ export class Replication implements ReplicatedShards {
     // applies if the history is empty, because the members then cannot know whether such a disk exists.
     const mayReturn = away.some((one) => one.view.hasDisks && !history.hasCollected(one.view))
     if (mayBeOutdated || mayReturn || (view.hasDisks && history.latest === 0)) this.keepTombstones(TOMBSTONE_MS)
-    for (const { id, name, hasDisk } of away.flatMap(awaitedIn)) {
+    for (const member of away.flatMap(awaitedIn)) {
       // If a member has returned under the same name but without its stored copy, that copy is lost.
-      if (hasDisk && view.members.some((member) => member.name === name && member.hasDisk)) history.exited.add(id)
-      else if (isColdStart && mayBeOutdated) history.timedOut.add(id) // the wait above was for its shards too
+      if (member.hasDisk && hasReturned(member)) history.exited.add(member.id)
+      else if (isHostDown) history.timedOut.add(member.id) // the wait above was for its shards too
     }
     return away.length === 0 ? outages : history.outagesIn(present, false)
   }
