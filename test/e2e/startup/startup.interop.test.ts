@@ -67,6 +67,7 @@ describe.concurrent('a node that binds to a wildcard address', () => {
     ['the route to a named seed', [...UPLINK, ...BACKEND], { join: ['silent.test', 'backend.test'] }, '10.8.0.2'],
     ['the route to a seed over a link that is down', [...BRIDGE, ...UNPLUGGED], { join: '10.9.0.7' }, '10.9.0.2'],
     ['a default route that is down', [...BRIDGE, ...UNPLUGGED, 'route add default via 10.9.0.1'], {}, '10.9.0.2'],
+    ['the route to a discovered seed', [...UPLINK, ...BACKEND], { join: 'exec:echo 10.8.0.7' }, '10.8.0.2'],
     ['its only address besides a container bridge', [...BRIDGE, ...BACKEND], {}, '10.8.0.2'],
     ['its only address, without a route', [...LINK_LOCAL, ...BACKEND], {}, '10.8.0.2'],
     ['IPv4 rather than a link-local address', [...LINK_LOCAL, ...BRIDGE, ...UPLINK], { bind: '[::]' }, '10.9.0.2'],
@@ -116,6 +117,12 @@ it.concurrent.for([
   const command = [process.execPath, builtScript('test/e2e/startup/link-process.js'), outage]
   const { stdout, stderr } = await runOnPrivateMachine({ folders: ['/run'] }, command, { timeoutMs: 80_000 })
   expect(stdout.trim(), stderr).toBe(state)
+})
+
+it.concurrent.for(['workers', 'late link'])('stops once members reach it at another address (%s)', async (scene) => {
+  const command = [process.execPath, builtScript('test/e2e/startup/moved-process.js'), scene]
+  const { stdout, stderr } = await runOnPrivateMachine({}, command, { timeoutMs: 60_000 })
+  expect(stdout, stderr).toContain('has changed from 10.9.0.2 to 10.8.0.2')
 })
 
 describe.concurrent('a node that binds to loopback', () => {

@@ -31,7 +31,7 @@ export async function runOutage(seed: number): Promise<Outcome> {
   const size = 3 + randomInt(random, 10)
   const hosts = fault === 'two blocked workers' ? pick([1, 1, 2], random) : pick([2, 3, 3, size], random)
   const hasDisks = randomInt(random, 2) === 0
-  const outageMs = pick([10 * SECOND, 25 * SECOND, 3 * SECOND + randomInt(random, 22 * SECOND)], random)
+  const outageMs = pick([10 * SECOND, SINGLETON_MS, 25 * SECOND, 3 * SECOND + randomInt(random, 22 * SECOND)], random)
   const latency = pick([0.2, 2], random)
   const net = virtualNetwork({ seed, latency, jitterMs: latency, plugins: [shardedMap(), singleton()] })
   const disks = Array.from({ length: hosts }, () => new MemoryDisk())

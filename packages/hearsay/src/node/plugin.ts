@@ -320,6 +320,11 @@ export interface PluginMembership {
   /** @internal Keeps the smaller side of a partition from starting a cluster. Call it during `setup`. */
   requireQuorum(): void
   /**
+   * @internal Returns how long the node has waited for its seeds before it had a cluster, in milliseconds. After
+   * `bootstrap()`, all but a grace period of the longest wait counts as over.
+   */
+  seedWaitMs(): number
+  /**
    * @internal Adds a source of seed addresses. A source that announces this node makes the node a seed only if the
    *   option `join` is empty. Call this method during `setup`.
    */

@@ -629,6 +629,7 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
         resolve: (host, port) => network.resolve(host, port),
         setFormerMembers: (members) => void (this.#seeds.former = members),
         requireQuorum: () => void (this.#seeds.hasQuorum = true),
+        seedWaitMs: () => this.#seeds.waitedMs,
         addSeeds: (source) => void this.#seeds.sources.push(source),
         setStartGate: (gate) => void (this.#seeds.gate = gate),
         exclude: (name, isExcluded) => this.#layers.run(() => this.#directory.exclude(name, isExcluded)),

@@ -4,7 +4,9 @@ import { isIP, isIPv6 } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { assertNotAborted, HearsayError, type HostPort, isUnspecified, parseIp } from 'hearsay-common'
 import { sleep } from 'hearsay-common/node'
+import { DEFAULT_PORT } from '../node/settings.ts'
 import { lookUpHost } from './discovery/look-up-host.ts'
+import { parseSeedSource } from './discovery/parse-seed.ts'
 import { isLoopbackHost, type NodeOptions } from './options.ts'
 
 /**
@@ -20,6 +22,8 @@ const LOCAL_BRIDGE = /^(?:docker|br-[\da-f]{12}$|podman|cni|virbr|lx[cd]br|incus
 const LINK = { timeoutMs: 30_000, pollMs: 250 } as const
 /** How long a starting node waits for a seed's host name to resolve. */
 const LOOKUP_TIMEOUT_MS = 1000
+/** How long it waits for a discovery source, which may have to ask a cloud's API. */
+const DISCOVERY_TIMEOUT_MS = 5000
 
 /**
  * Resolves the host name in an `advertise` option to an IP address. The address family (IPv4 or IPv6) must be
@@ -57,26 +61,20 @@ export async function defaultAdvertiseAddress(
 ): Promise<HostPort> {
   const ip = parseIp(bind.host)
   if (ip === undefined || !isUnspecified(ip)) return bind
-  const isUsable = (address: string | undefined): address is string =>
-    address !== undefined &&
-    !isLoopbackHost(address) &&
-    !LINK_LOCAL.test(address) &&
-    (ip.length === 16 || !isIPv6(address)) // :: accepts both families
-  // The routes come first, because the list of interfaces omits a link without a carrier.
-  const routeTo = async (targets: readonly string[]): Promise<string | undefined> =>
-    (await Promise.all(targets.map(sourceAddressTo))).find(isUsable)
   const hosts = seeds.map(({ host }) => host).filter((host) => !isLoopbackHost(host))
   const numeric = hosts.filter((host) => isIP(host) !== 0)
   for (let waitedMs = 0; ; waitedMs += LINK.pollMs) {
     const listed = Object.entries(networkInterfaces())
       .flatMap(([name, addresses = []]) => addresses.map((address) => ({ ...address, name })))
-      .filter(({ internal, address }) => !internal && isUsable(address))
+      .filter(({ internal, address }) => !internal && isUsable(bind, address))
     const candidates = listed.filter(({ name }) => !LOCAL_BRIDGE.test(name)).map(({ address }) => address)
-    const names = listed.length > 1 ? hosts.filter((host) => isIP(host) === 0) : []
+    // The routes come first, because the list of interfaces omits a link without a carrier.
     const host =
-      (await routeTo(numeric)) ??
-      (await routeTo(await lookUpBriefly(names))) ??
-      (await routeTo(BEYOND_DEFAULT_ROUTE)) ??
+      (await routeTo(bind, numeric)) ??
+      (listed.length > 1
+        ? await routeTo(bind, await lookUpBriefly([...hosts, ...(await discover(join))]))
+        : undefined) ??
+      (await routeTo(bind)) ??
       (candidates.length === 1 && numeric.length === 0 ? candidates[0] : undefined)
     if (host !== undefined) return { host, port: bind.port }
     if (join.length === 0 || waitedMs >= LINK.timeoutMs) {
@@ -89,6 +87,26 @@ export async function defaultAdvertiseAddress(
     await sleep(LINK.pollMs)
     assertNotAborted(signal)
   }
+}
+
+/** Returns the local address of the first route to one of `targets`, by default that of the default route. */
+export async function routeTo(
+  bind: HostPort,
+  targets: readonly string[] = BEYOND_DEFAULT_ROUTE,
+): Promise<string | undefined> {
+  return (await Promise.all(targets.map(sourceAddressTo))).find((source) => source && isUsable(bind, source))
+}
+
+function isUsable(bind: HostPort, address: string): boolean {
+  return !isLoopbackHost(address) && !LINK_LOCAL.test(address) && (isIPv6(bind.host) || !isIPv6(address)) // :: accepts both families
+}
+
+/** Returns the first hosts that the discovery sources in `join` list. mDNS is left out, because it answers on any network. */
+async function discover(join: string | readonly string[]): Promise<string[]> {
+  const sources = [join].flat().flatMap((seed) => parseSeedSource(seed, DEFAULT_PORT) ?? [])
+  const timeout = sleep(DISCOVERY_TIMEOUT_MS, { ref: false }).then(() => [])
+  const lists = sources.map((source) => (source.announce ? [] : Promise.race([source.find().catch(() => []), timeout])))
+  return (await Promise.all(lists)).flatMap((list) => list.slice(0, 8).map(({ host }) => host))
 }
 
 async function lookUpBriefly(names: readonly string[]): Promise<string[]> {

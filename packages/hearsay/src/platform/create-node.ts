@@ -1,17 +1,17 @@
 import { networkInterfaces } from 'node:os'
 import { crc32 } from 'node:zlib'
-import { assertNotAborted, HearsayError, type HostPort, type NodeWarning, parseAddress, parseIp } from 'hearsay-common'
+import { assertNotAborted, type HostPort, type NodeWarning, parseAddress, parseIp } from 'hearsay-common'
 import { detached } from 'hearsay-common/io'
 import { setCrc32 } from '../codec/index.ts'
 import { setSha256 } from '../core/sha256.ts'
-import { lifecycleOf } from '../node/leave.ts'
 import type { AnyPlugin, Plugin } from '../node/plugin.ts'
 import { startNode } from '../node/start-node.ts'
 import type { HearsayNode } from '../assembly/plan-node.ts'
-import { defaultAdvertiseAddress, resolveAdvertiseAddress, sourceAddressTo } from './advertise-address.ts'
+import { addressGuard, isOwnAddress } from './address-guard.ts'
+import { defaultAdvertiseAddress, resolveAdvertiseAddress } from './advertise-address.ts'
 import { applicationId, mayHaveMembers, membersMarker, WorkerSeedSource } from './local-peers.ts'
 import { nativeSha256 } from './node-crypto.ts'
-import { checkNodeOptions, isLoopbackHost, type NodeOptions, planSocketNode } from './options.ts'
+import { checkNodeOptions, isLoopbackHost, type NodeOptions, planSocketNode, SHARED_PORT_COUNT } from './options.ts'
 import type { PacketFilter } from './packet-filter.ts'
 import { prepareDataDir, privateKey } from './private-data.ts'
 import { defaultName, replicaOptions } from './replicas.ts'
@@ -107,7 +107,8 @@ export async function openNode<const P extends readonly AnyPlugin[] = []>(
   const isMarked = isLocalSeed && portCount === 1
   const isAddressNew = bind.port === 0 || (isMarked ? !mayHaveMembers(bind) : isLocalSeed && application !== undefined)
   const isGuarded = !isLoopbackHost(advertise.host) && (await isOwnAddress(advertise.host))
-  const sockets = { ...checked, advertise, isAddressNew }
+  const hasPeers = bind.port === 0 && options.portCount === undefined && (application ?? dataDir) !== undefined
+  const sockets = { ...checked, advertise, isAddressNew, maxWorkers: hasPeers ? SHARED_PORT_COUNT : portCount }
   setSha256(nativeSha256)
   setCrc32(crc32)
   const host = await detached(() => SocketHost.open(sockets, plan.settings.swim.streamTimeoutMs, packetFilter))
@@ -126,7 +127,7 @@ export async function openNode<const P extends readonly AnyPlugin[] = []>(
     plugins: [
       processWarnings(),
       loopbackWarning(seeds),
-      ...(isGuarded ? [addressGuard(advertise.host)] : []),
+      ...(isGuarded ? [addressGuard(bind, advertise.host, checked.advertise === undefined ? seeds : [])] : []),
       ...(secret?.plugins ?? []),
       ...(isMarked ? [membersMarker(bind)] : []),
       ...plugins,
@@ -140,9 +141,9 @@ function loopbackWarning(seeds: readonly HostPort[]): Plugin {
     name: 'loopback-warning',
     setup(context) {
       context.onEvent((event) => {
-        if (event.type !== 'join' || !isLoopbackHost(hostOf(context.node))) return
+        if (event.type !== 'join' || !isLoopbackHost(parseAddress(context.node.address).host)) return
         // The other member may advertise a loopback address too, so only the seed shows where it runs.
-        const remote = [hostOf(event.member), ...seeds.map(({ host }) => host)].find(isRemote)
+        const remote = [event.member.host, ...seeds.map(({ host }) => host)].find(isRemote)
         if (remote === undefined) return
         const problem = `this node advertises ${context.node.address}, which members on other machines, such as ${remote}, cannot reach`
         const advice =
@@ -154,54 +155,12 @@ function loopbackWarning(seeds: readonly HostPort[]): Plugin {
   }
 }
 
-/**
- * Returns a plugin that stops the node once members reach it at another address, so that a restart picks that one up.
- * Otherwise the node would stay a member through its outgoing connections, and keep a dead address in DNS.
- *
- * The loss of the address proves nothing, because a DHCP client also drops it while the link is down. A member must
- * answer while the address is gone.
- */
-function addressGuard(advertised: string): Plugin {
-  return {
-    name: 'address-guard',
-    setup(context) {
-      const { node } = context
-      let checking: Promise<unknown> | undefined
-      const check = async (): Promise<void> => {
-        if (await isOwnAddress(advertised)) return
-        const others = node.members().filter((member) => member.status === 'alive' && hostOf(member) !== advertised)
-        const { joined } = await node.join(others.slice(0, 3).map(({ address }) => address))
-        const next = joined[0] && (await sourceAddressTo(parseAddress(joined[0]).host))
-        if (!next || (await isOwnAddress(advertised)) || node.isClosed) return
-        const message = `this machine's address has changed from ${advertised} to ${next}, so the node stops: start it again`
-        context.warn({ code: 'ERR_NO_ADVERTISE', message, cause: new HearsayError('ERR_NO_ADVERTISE', message) })
-        const { onFailure = () => void node.close() } = lifecycleOf(node)
-        onFailure('changed address')
-      }
-      const done = (): undefined => (checking = undefined)
-      context.onEvent(({ type }) => {
-        if (type === 'health' || type === 'transport') checking ??= check().then(done, done)
-      })
-      return {}
-    },
-  }
-}
-
-/** Asks the routing table, because the list of interfaces omits a link without a carrier. */
-async function isOwnAddress(host: string): Promise<boolean> {
-  return (await sourceAddressTo(host)) === host
-}
-
 function localHosts(): string[] {
   try {
     return Object.values(networkInterfaces()).flatMap((addresses = []) => addresses.map(({ address }) => address))
   } catch {
     return [] // a sandbox may forbid the call
   }
-}
-
-function hostOf({ address }: { readonly address: string }): string {
-  return parseAddress(address, 0).host
 }
 
 function isRemote(host: string): boolean {

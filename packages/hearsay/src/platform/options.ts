@@ -85,6 +85,8 @@ export interface SocketSettings {
   readonly advertise: HostPort
   readonly transport: Transport
   readonly tls: TlsFiles | undefined
+  /** How many nodes may share a durable folder. Default: `portCount`. */
+  readonly maxWorkers?: number
   /** See `NodeHost.isAddressNew`. Default: whether the port is 0. */
   readonly isAddressNew?: boolean
 }
@@ -101,7 +103,7 @@ export interface CheckedOptions extends Omit<SocketSettings, 'advertise'> {
 }
 
 /** The default `portCount` when several processes appear to share one configuration. */
-const SHARED_PORT_COUNT = 64
+export const SHARED_PORT_COUNT = 64
 const MAX_PORT = 65_535
 
 const SOCKET_OPTION_RULES: Rules<SocketOptions> = {

@@ -1,4 +1,4 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { hostname, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, describe, expect, it } from 'vitest'
@@ -106,4 +106,14 @@ describe('replicas with the same options', () => {
     ] as const
     for (const [bind, portCount] of ranges) await expect(start({ bind, portCount })).rejects.toThrow(/^portCount is/)
   })
+})
+
+it('processes without an address share a durable folder, and remove the locks of ended ones', async () => {
+  const dataDir = mkdtempSync(join(root, 'data-'))
+  for (const folder of ['processes', 'processes/7']) mkdirSync(join(dataDir, folder), 0o700)
+  for (const file of ['7.address', '7/lock-0123456789abcdef']) writeFileSync(join(dataDir, 'processes', file), '')
+  for (const node of [await start({ dataDir }), await start({ dataDir })])
+    await (await node.store('flags', { durable: join(dataDir, 'flags') })).ready()
+  expect(readdirSync(join(dataDir, 'processes/7'))).toEqual([])
+  expect(readdirSync(join(dataDir, 'flags')).filter((name) => name.endsWith('.json'))).toEqual([]) // nodemon would restart
 })

@@ -39,7 +39,7 @@ export class SocketHost implements NodeHost {
   readonly #rng = new Rng(Buffer.from(this.crypto.randomBytes(6)).readUIntBE(0, 6))
   readonly #timers = new Set<Timeout>()
   readonly #afterCallback: (() => void)[] = []
-  readonly #portCount: number
+  readonly #maxWorkers: number
   /** The copy that this node uses in each folder that it shares with other workers. */
   readonly #copies = new Map<string, string>()
   #isClosed = false
@@ -51,7 +51,7 @@ export class SocketHost implements NodeHost {
     filter: PacketFilter | undefined,
   ) {
     this.isAddressNew = settings.isAddressNew ?? settings.bind.port === 0
-    this.#portCount = settings.portCount
+    this.#maxWorkers = settings.maxWorkers ?? settings.portCount
     this.#sockets = sockets
     this.#driver = driver
     this.network = filter === undefined ? sockets : new FilteredNetwork(sockets, filter, this)
@@ -135,7 +135,7 @@ export class SocketHost implements NodeHost {
     if (!isReplica) return detached(() => LmdbStorage.open(path, { onFailure }))
     return detached(async () => {
       const own = this.#copies.get(path)
-      const storage = await openNewestCopy(path, this.#portCount, { onFailure }, own)
+      const storage = await openNewestCopy(path, this.#maxWorkers, { onFailure }, own)
       this.#copies.set(path, storage.copy?.folder ?? path)
       return storage
     })

@@ -11,8 +11,6 @@ import { fileWriter, readJson, writeSecretJson } from './json-file.ts'
 
 /** The version of the directory's layout. */
 const VERSION = 1
-/** The file that names the cluster. It has no `.json` extension, because nodemon restarts when a JSON file changes. */
-const STAMP = 'cluster'
 /**
  * The delay between two attempts to register doubles up to `maxMs`. A problem causes a warning only after `warnAfter`
  * attempts in a row, because other processes may just be starting or exiting.
@@ -41,17 +39,17 @@ export const dataDirectory: Plugin<{ open(): Promise<void> }> = {
       const advice = `run that version again, or discard the data with "rm -r ${folder}"`
       if (version > VERSION)
         throw new HearsayError('ERR_UNSUPPORTED', `a newer version of hearsay has written ${folder}: ${advice}`)
-      const replaced = clusterId.replacedSince(readStamp(context, folder, STAMP) ?? clusterId.stamp)
+      const replaced = clusterId.replacedSince(readStamp(context, folder) ?? clusterId.stamp)
       if (replaced === 'label' || replaced === 'key')
-        throw foreignFolderError(folder, `a cluster with another ${replaced}`, STAMP)
+        throw foreignFolderError(folder, `a cluster with another ${replaced}`)
     }
     const admit = async (): Promise<void> => {
       context.assertOpen()
       check() // another process may have claimed the directory while this one was waiting
-      await admitFolder(context, folder, STAMP)
+      await admitFolder(context, folder)
       context.assertOpen()
       // The registry slot identifies this writer in place of its port, because two containers can have the same port.
-      await (stamping = stampFolder(context, folder, STAMP, { ...fileWriter(context), port: registry.slot }))
+      await (stamping = stampFolder(context, folder, undefined, { ...fileWriter(context), port: registry.slot }))
     }
     const admitted = context.joined.then(admit)
     admitted.catch(({ code, message }: HearsayError) => node.isClosed || context.warn({ code, message }))
@@ -98,7 +96,7 @@ class ProcessRegistry implements StartGate {
     // `isAddressNew` means that no running cluster can have this node as a seed. That holds if the node made its own
     // key, because only this directory's processes have the key. It also holds if the directory records no other
     // members.
-    const isAddressNew = settings.isKeyPrivate === true || !readStamp(this.#context, this.#dataDir, STAMP)?.hasMembers
+    const isAddressNew = settings.isKeyPrivate === true || !readStamp(this.#context, this.#dataDir)?.hasMembers
     await use(diskMonitor()).attempt('the data directory', this.#folder, () => this.#enter())
     // A process without seeds uses the other registered processes as its seeds. Otherwise it would start a cluster
     // while one of them is still waiting for its own seeds.
@@ -168,12 +166,12 @@ class ProcessRegistry implements StartGate {
     this.finding = undefined
     try {
       if (!this.#mayRegister(await this.#others())) return false
-      while (this.#lock === undefined) {
-        const path = `${this.#folder}/${this.slot}`
-        if (await host.isLocked(path)) this.slot++
-        // The address of an ended process must not count as this one's, even if the disk is too full to replace it.
-        else this.#lock = await host.files.remove(`${path}.address`).then(() => host.tryLock(path))
+      // The address of an ended process must not count as this one's, even if the disk is too full to replace it.
+      for (const slot of await this.#slots(false)) {
+        await host.files.remove(`${this.#folder}/${slot}.address`)
+        await (await host.tryLock(`${this.#folder}/${slot}`))?.close() // removes what is left of its lock
       }
+      while ((this.#lock ??= await host.tryLock(`${this.#folder}/${this.slot}`)) === undefined) this.slot++
       const writer = { files: host.files, port: this.slot }
       const version = `${this.#dataDir}/version`
       if (host.files.statSync(version) === undefined) await writeSecretJson(writer, version, VERSION)
@@ -192,16 +190,21 @@ class ProcessRegistry implements StartGate {
     return others.length === 0 || others.some((other) => live.some(({ instance }) => instance === other.instance))
   }
 
-  /** Returns the other registered processes. An address file whose lock is free is left over from an ended process. */
+  /** Returns the other registered processes. */
   async #others(): Promise<Registration[]> {
+    const { files } = this.#context.host
+    const slots = (await this.#slots(true)).filter((slot) => slot !== this.slot || this.#lock === undefined)
+    return slots.flatMap((slot) => readJson(files, `${this.#folder}/${slot}.address`, []) as Registration | [])
+  }
+
+  /** Returns the slots that have an address file, and whose process is running or has ended. */
+  async #slots(isRunning: boolean): Promise<number[]> {
     const { host } = this.#context
-    const others: Registration[] = []
+    const slots: number[] = []
     for (const name of await host.files.list(this.#folder)) {
       const slot = Number(/^(\d+)\.address$/.exec(name)?.[1])
-      if (Number.isNaN(slot) || (slot === this.slot && this.#lock !== undefined)) continue
-      if (await host.isLocked(`${this.#folder}/${slot}`))
-        others.push(...([readJson(host.files, `${this.#folder}/${name}`, [])].flat() as Registration[]))
+      if (slot >= 0 && (await host.isLocked(`${this.#folder}/${slot}`)) === isRunning) slots.push(slot)
     }
-    return others
+    return slots
   }
 }

@@ -5,8 +5,8 @@ import type { Plugin } from '../node/plugin.ts'
 import type { Context } from './context.ts'
 import { type FileWriter, fileWriter, readJson, writeSecretJson } from './json-file.ts'
 
-/** The file in a durable folder that names its cluster. */
-const CLUSTER_FILE = 'cluster.json'
+/** The file in a durable folder that names its cluster. nodemon would restart whenever a `.json` file changes. */
+const CLUSTER_FILE = 'cluster'
 /**
  * How long a node whose label, keys or seeds were replaced waits to join. Only after joining can it tell whether a
  * folder belongs to its cluster.
@@ -113,7 +113,7 @@ export async function openDurableFolder(
  * const plugins = [folderGuard('/var/lib/hearsay', true)]
  */
 export function folderGuard(folder: string, hasData: boolean): Plugin<{ claimFolder(): Promise<void> | undefined }> {
-  const file = `.${CLUSTER_FILE}` // the other names are those of stores
+  const file = '.cluster.json' // the other names are those of stores
   return {
     name: 'folder-guard',
     setup(context) {

@@ -331,6 +331,16 @@ describe('servers that run while others are down', () => {
     expect(servers.net.now - startedAt).toSatisfy((ms: number) => ms >= 30_000 && ms < 33_000)
   })
 
+  it('wait no longer for a missing host because another process starts meanwhile', async () => {
+    const servers = await filled(3)
+    for (const index of [0, 1, 2]) servers.net.cutPower(servers.at(index).node)
+    const startedAt = servers.net.now
+    await servers.launch(0)
+    await servers.net.advance(25_000)
+    expect(await servers.keys(await servers.start([1]))).toEqual(KEYS)
+    expect(servers.net.now - startedAt).toBeLessThan(35_000)
+  })
+
   // regression: workers-mistake-each-others-search-for-a-stranger
   it.for([1, 2, 3, 4, 5])('become ready if they open the map at the same instant (seed %i)', async (seed) => {
     const net = virtualNetwork({ seed, plugins: [shardedMap()] })

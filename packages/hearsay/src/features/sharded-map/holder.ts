@@ -1,4 +1,4 @@
-import { errorMessage, HearsayError } from 'hearsay-common'
+import { type BoundedMap, errorMessage, HearsayError } from 'hearsay-common'
 import { fileError, type ReadyCheck, type WaitOptions } from 'hearsay-common/io'
 import type { ViewRegister } from '../../core/ports.ts'
 import type { UnconfirmedState } from '../../node/leave.ts'
@@ -13,7 +13,7 @@ import type { ReplicatedShards } from './protocol/replicated-shards.ts'
 import { type Replication, SILENCE_MS, TOMBSTONE_MS } from './protocol/replication.ts'
 import type { ReplicationLayer } from './protocol/replication-layer.ts'
 import { type Dot, Entry } from './protocol/shard-copy.ts'
-import type { View } from './protocol/view.ts'
+import type { SilentMember } from './silent-members.ts'
 
 const MAX_TOMBSTONES = 100_000
 /** A map may keep one tombstone for every this many bytes of `maxBytes`. Tombstones do not use up `maxBytes`. */
@@ -44,10 +44,7 @@ export interface HolderOptions {
    * wins.
    */
   merge(ours: Uint8Array, theirs: Uint8Array): Uint8Array | undefined
-  /** Returns for how long this node has suspected a member that has not answered since, in milliseconds. */
-  silentMs(instance: number): number
-  /** Returns how long this node has waited for its seeds before it had a cluster, in milliseconds. */
-  seedWaitMs(): number
+  readonly silent: BoundedMap<number, SilentMember>
   onStop(): void
 }
 
@@ -68,6 +65,8 @@ export class Holder extends BaseRing<ShardedMapEvents> {
   readonly #openedAt: number
   /** The failed members, by name. While there are any, deletions leave tombstones, and a timer reviews the list. */
   readonly #failed = new Map<string, { readonly instance: number; hasExited: boolean }>()
+  /** The silent members that turned out to have exited while the map was new. */
+  readonly #exited = new Set<number>()
   /** Settles when this node has opened its copy on the disk. Until then, it owns no keys. */
   readonly #opening: Promise<void> | undefined
   #disk: 'none' | 'opening' | 'open' | HearsayError = 'none'
@@ -97,8 +96,11 @@ export class Holder extends BaseRing<ShardedMapEvents> {
       fatalBytes,
       favorsUsed: () => this.purpose !== 'cache',
       register,
-      silentMs: (instance) => options.silentMs(instance),
-      diskWaitMs: (...change) => this.#diskWaitMs(...change),
+      graceMs: graceOf(plugin.settings.swim),
+      silentMs: (instance) => host.now() - (options.silent.get(instance)?.since ?? host.now()),
+      seedWaitMs: () => plugin.membership.seedWaitMs(),
+      liveCount: () => plugin.membership.swim.layer.liveCount,
+      hasSilentMembers: () => this.#hasSilentMembers(),
       wallClock: () => host.wallClock(),
       elapsed: () => host.elapsed(),
       hasQuorum,
@@ -198,7 +200,9 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     const failed = this.#replication.change.participants.find(({ link }) => link.hasDiskFailed)
     if (failed !== undefined) return `the disk of ${failed.link.name} is full or broken: repair it, or stop that member`
     if (!this.#replication.isWaitingForDisks) return super.describeWait()
-    return busy ? `a process that is not a member is using ${busy}` : 'it waits for the members that stopped last'
+    return busy
+      ? `a process that is not a member is using ${busy}`
+      : 'it waits for missing members that may have its keys'
   }
 
   override findings(): Finding[] {
@@ -293,15 +297,15 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     return !this.context.hasVote() && (!isConfirmed || placement.candidates.length > 0)
   }
 
-  /**
-   * Returns how long a view change waits for the members that may have run after this one. At a start, they have
-   * already been silent while the node waited for its seeds. But a live member may still be about to open its copy.
-   */
-  #diskWaitMs({ members }: View, isHostDown: boolean): number {
-    const graceMs = graceOf(this.plugin.settings.swim)
-    if (!isHostDown) return graceMs
-    const hasAll = members.filter(({ hasDisk }) => hasDisk).length >= this.plugin.membership.swim.layer.liveCount
-    return Math.max(SILENCE_MS - this.options.seedWaitMs(), hasAll ? 0 : graceMs)
+  /** Returns whether a member has been silent for less than `SILENCE_MS`, and is not known to have exited. */
+  #hasSilentMembers(): boolean {
+    const { host } = this.context
+    const { silent } = this.options
+    const recent = [...silent.values()].filter(({ since }) => host.now() < since + SILENCE_MS)
+    const unknown = recent.filter(({ instance }) => !this.#exited.has(instance))
+    for (const { name, instance } of unknown)
+      host.defer(() => this.isStopped || this.#checkExit(name, instance, () => this.#exited.add(instance)))
+    return unknown.length > 0
   }
 
   /** Schedules one call of {@link onProgress} for all events of the current event-loop callback. */

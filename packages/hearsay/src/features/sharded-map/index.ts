@@ -1,7 +1,6 @@
-import { BoundedMap, ByteReader, checkNoOptions, DecodeError, integers, type Rules } from 'hearsay-common'
+import { ByteReader, checkNoOptions, DecodeError, integers, type Rules } from 'hearsay-common'
 import { MAX_BACKUPS } from '../../core/placement.ts'
 import { unpackTraceContext } from '../../core/trace-context.ts'
-import { instanceIn } from '../../node/metadata.ts'
 import type { Plugin } from '../../node/plugin.ts'
 import { resolveCodec } from '../../plugin-api/codec.ts'
 import { dataDirectory } from '../../plugin-api/data-directory.ts'
@@ -20,6 +19,7 @@ import { ReplicationLayer } from './protocol/replication-layer.ts'
 import type { Reply } from './protocol/requests.ts'
 import { shardOf } from './protocol/shards.ts'
 import { OpenShardedMap } from './sharded-map.ts'
+import { watchSilentMembers } from './silent-members.ts'
 import { type Batch, KEY_METHOD, NOTHING, RETRY, readBatch, SCAN_METHOD } from './wire.ts'
 
 export type * from './api.ts'
@@ -41,7 +41,6 @@ const MAX_DEFAULT_BYTES = 512 * 1024 * 1024
  * reach this multiple.
  */
 const FATAL_MULTIPLE = 4
-const MAX_SUSPECTS = 1024
 const { weight, tags, requireQuorum, codec, signal } = RING_RULES
 const RULES: Rules<ShardedMapOptions> = {
   codec,
@@ -79,20 +78,10 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
        */
       let closing: Promise<unknown> | undefined
       const maps = new Map<string, OpenShardedMap<unknown>>()
-      const { host, membership } = context
-      /** When each instance was suspected, unless it has answered since. */
-      const suspectedAt = new BoundedMap<number | undefined, number>(MAX_SUSPECTS)
-      membership.swim.on('member-suspected', ({ member }) => suspectedAt.set(instanceIn(member.meta), host.now()))
-      for (const type of ['member-refuted', 'member-joined'] as const)
-        membership.swim.on(type, ({ member }) => suspectedAt.delete(instanceIn(member.meta)))
-      let seedWaitMs = 0
-      context.hook('start', () => {
-        const startedAt = host.now()
-        void context.joined.then(() => (seedWaitMs = host.now() - startedAt))
-      })
+      const silent = watchSilentMembers(context)
       let mapsWithDefault = 0
       const defaultMaxBytes = (): number =>
-        Math.min(MAX_DEFAULT_BYTES, (HEAP_SHARE * host.maxHeapBytes) / Math.max(1, mapsWithDefault))
+        Math.min(MAX_DEFAULT_BYTES, (HEAP_SHARE * context.host.maxHeapBytes) / Math.max(1, mapsWithDefault))
       const serve: Serve = ({ map, key, trace, needsMerge, batch: bytes }, from, later) => {
         let batch: Batch
         try {
@@ -159,8 +148,7 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
               fatalBytes: () => FATAL_MULTIPLE * Math.max(maxBytes ?? 0, defaultMaxBytes()),
               storage: directory && { directory, admission: data.open().then(async () => void (await closing)) },
               merge: (ours, theirs) => mergeSessions(format, ours, theirs),
-              silentMs: (instance) => host.now() - (suspectedAt.get(instance) ?? host.now()),
-              seedWaitMs: () => seedWaitMs,
+              silent,
               onStop() {
                 if (directory !== undefined) closing = Promise.all([closing, directory.close()])
                 maps.delete(name)

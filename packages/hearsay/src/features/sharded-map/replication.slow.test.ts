@@ -397,6 +397,31 @@ describe('a sharded map', () => {
     expect(new Set(await all((key) => members[0].map.set(key, 1, { timeoutMs: 15_000 })))).toEqual(new Set([true]))
   })
 
+  it.for([500, 8000])('is not served empty by a member that opens it %i ms into an outage', async (delayMs) => {
+    const { net, members, all } = await start(2, {}, 1)
+    await all((key) => members[0].map.set(key, 1))
+    const late = await net.createNode({ join: 'n0', zone: 'other', plugins: [shardedMap()] })
+    await net.settle(late.ready())
+    for (const { node } of members) net.block(node, 15_000)
+    await net.advance(delayMs)
+    expect(new Set(await all((key) => late.shardedMap('m').get(key)))).toEqual(new Set([1]))
+  })
+
+  it('is not served empty by workers that restart one by one on a host that is cut off', async () => {
+    const { net, members, add, all } = await start(0)
+    for (const zone of ['a', 'a', 'b', 'b']) await net.settle((await add({}, { zone })).map.ready())
+    await all((key) => members[0].map.set(key, 1))
+    const nodes = members.map(({ node }) => node)
+    net.setTimeout(net.partition(nodes.slice(0, 2), nodes.slice(2)), 15_000)
+    await net.advance(500)
+    net.crash(members[1].node)
+    const map = (await net.restart(members[1].node)).shardedMap('m')
+    await net.advance(1500)
+    net.crash(members[0].node)
+    await net.restart(members[0].node)
+    expect(new Set(await all((key) => map.get(key)))).toEqual(new Set([1]))
+  })
+
   it.for(['crash', 'cutPower'] as const)('serves all keys 30 seconds after a %s of all other hosts', async (end) => {
     const { net, members, all } = await start(4)
     const startedAt = net.now

@@ -233,3 +233,36 @@ describe('singleton', () => {
     expect(log).toHaveLength(1)
   })
 })
+
+it.for([
+  [10_000, true],
+  [20_000, false],
+] as const)(
+  'a singleton runs once while a switch is down for %i ms (a worker restarts: %s)',
+  async ([ms, restarts]) => {
+    const { net, add, log, running } = createCluster()
+    const workers: HearsayNode[] = []
+    for (const name of ['a0', 'a1', 'b0', 'b1', 'c0', 'c1'])
+      workers.push((await add(name, {}, { zone: name[0] as string })).node)
+    await net.advance(10_000)
+    const zoneOf = ({ name }: HearsayNode): unknown => name[0]
+    for (const zone of ['a', 'b'])
+      net.partition(
+        workers.filter((node) => zoneOf(node) === zone),
+        workers.filter((node) => zoneOf(node) !== zone),
+      )
+    net.setTimeout(() => net.heal(), ms)
+    await net.advance(1000)
+    if (restarts) {
+      const worker = workers.findLast(
+        (node) => zoneOf(node) !== zoneOf((running()[0] as Candidate).node),
+      ) as HearsayNode
+      net.crash(worker)
+      const successor = await net.restart(worker, { plugins: [singleton()] })
+      successor.singleton('job', ({ signal }) => (log.push('overlap'), once(signal, 'abort')))
+    }
+    const before = log.length
+    await net.advance(ms + 10_000)
+    expect(log.slice(before)).toEqual([])
+  },
+)

@@ -85,7 +85,7 @@ describe('store.backup()', () => {
     expect([result, steps, a.disk.list()]).toEqual([
       { keys: 2499, tombstones: 2, bytes: backup.length },
       3,
-      durable === undefined ? ['/backup'] : ['/backup', '/s/cluster.json', '/s/reserve'],
+      durable === undefined ? ['/backup'] : ['/backup', '/s/cluster', '/s/reserve'],
     ])
 
     const b = await cluster.start()
@@ -102,10 +102,7 @@ describe('store.backup()', () => {
     await cluster.write(a, many(2500, 'value'))
     const attempt = async (error: unknown, options = {}): Promise<void> => {
       await expect(cluster.net.settle(a.store.backup('/backup', options))).rejects.toEqual(error)
-      expect([a.disk.list(), a.disk.readFile('/backup')]).toEqual([
-        ['/backup', '/s/cluster.json', '/s/reserve'],
-        previous,
-      ])
+      expect([a.disk.list(), a.disk.readFile('/backup')]).toEqual([['/backup', '/s/cluster', '/s/reserve'], previous])
     }
     const free = a.disk.fill(60_000)
     await attempt(withCode('ERR_DISK_FULL'))
@@ -161,10 +158,7 @@ describe('store.backup()', () => {
     for (const existing of [good, good.subarray(0, 100)]) {
       a.disk.writeFile('/backup', existing)
       await expect(cluster.backUp(a)).rejects.toEqual(withCode('ERR_REFUSED'))
-      expect([a.disk.list(), a.disk.readFile('/backup')]).toEqual([
-        ['/backup', '/s/cluster.json', '/s/reserve'],
-        existing,
-      ])
+      expect([a.disk.list(), a.disk.readFile('/backup')]).toEqual([['/backup', '/s/cluster', '/s/reserve'], existing])
     }
     a.disk.writeFile('/placeholder', new Uint8Array(0))
     for (const [path, force] of [
@@ -305,7 +299,7 @@ describe('store.restore()', () => {
     const a = await cluster.start()
     const b = await cluster.start(a)
     await cluster.restore(a, backup, options)
-    disk.remove('/s/cluster.json') // it was written with other seeds, in the cluster that has been lost
+    disk.remove('/s/cluster') // it was written with other seeds, in the cluster that has been lost
     const returned = await cluster.start(a, { disk })
     await cluster.converge(a, returned)
     expect(await cluster.converge(a, b)).toMatchObject({ a: 'old', b: 'old' })

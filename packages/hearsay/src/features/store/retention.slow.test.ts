@@ -328,7 +328,7 @@ describe('an old copy of a store', () => {
     const [x, y] = await cluster.startAll(2, ['own'])
     await x.store.delete('own')
     await cluster.pass(32 * DAY_MS)
-    a.disk.remove('/s/cluster.json') // adopts it, because the empty replicas have started another cluster
+    a.disk.remove('/s/cluster') // adopts it, because the empty replicas have started another cluster
     const back = await cluster.start(x, a)
     expect([await cluster.converge(x, y, back), back.warnings]).toEqual([keys, []])
   })

@@ -30,6 +30,13 @@ export interface AdmissionRules {
   nextTarget(): Row | undefined
 }
 
+/** The delay of verdicts on a node that may be cut off. See `isolation.ts`. */
+export interface IsolationRules {
+  readonly isCutOff: boolean
+  onTraffic(from: PeerId): void
+  delaysVerdict(row: Row): boolean
+}
+
 /** The probe order that hearsay nodes share. See `probe-schedule.ts`. */
 export interface Schedule {
   readonly isShared: boolean
@@ -57,7 +64,7 @@ export class SwimContext {
   /** The probe order shared with other hearsay nodes. Undefined if this node always uses memberlist's probe order. */
   schedule: Schedule | undefined
   /** Undefined if this node cannot tell on which machines the members run. */
-  isolation: { onTraffic(from: PeerId): void; delaysVerdict(row: Row): boolean } | undefined
+  isolation: IsolationRules | undefined
   /** Increases when a member joins, disappears or changes its metadata. */
   revision = 0
   /** The time at which the most recent ack arrived, even if that ack was late. */

@@ -1,5 +1,5 @@
 import type { PeerId } from '../../core/env.ts'
-import type { SwimContext } from './context.ts'
+import type { IsolationRules, SwimContext } from './context.ts'
 import type { Row } from './members.ts'
 
 /** Where the node at an address runs. `zone` is undefined if the address is not a member's, and empty if it is not set. */
@@ -15,7 +15,7 @@ const DOMAINS = ['host', 'zone'] as const
  * Tells whether this node may be the one that is cut off. If it hears none of two or more other machines, its own network
  * is far more likely to have failed than all of them (see docs/decisions/0025).
  */
-export class Isolation {
+export class Isolation implements IsolationRules {
   readonly #context: SwimContext
   readonly #locate: (peer: PeerId) => Locality
   /** When a message last came from another host, and from another zone. */
@@ -49,15 +49,19 @@ export class Isolation {
    * refused a connection, because a refusal needs a working network.
    */
   delaysVerdict(row: Row): boolean {
+    const { env, table } = this.#context
+    const suspicion = table.suspicion(row)
+    return suspicion !== undefined && !suspicion.hasWitness && suspicion.graceMs(env.now(), 1) > 0 && this.isCutOff
+  }
+
+  /** Whether this node hears none of two or more other machines, or has only just heard one again. */
+  get isCutOff(): boolean {
     const { env, table, toleranceMs } = this.#context
     const now = env.now()
-    const suspicion = table.suspicion(row)
-    if (toleranceMs === 0 || suspicion === undefined || suspicion.hasWitness || suspicion.graceMs(now, 1) <= 0)
-      return false
     const isCutOff = (domain: keyof Locality): boolean =>
       this.#isSilent(domain, now) || now - this.#regainedAt[domain] < toleranceMs
-    if (!DOMAINS.some(isCutOff)) return false
-    const live = [...table.rows()].filter((other) => table.isLive(other) && !this.#context.isExcluded(other))
+    if (toleranceMs === 0 || !DOMAINS.some(isCutOff)) return false
+    const live = [...table.rows()].filter((other) => table.isLive(other)) // a new node has proven none of them
     const others = live.map((other) => this.#locate(table.peer(other))).filter(({ host }) => host !== this.#self.host)
     const zones = new Set(others.map(({ zone }) => zone))
     const hasOwnZone = zones.delete(this.#self.zone)

@@ -21,7 +21,7 @@ const PASS_PERIODS = 6
  * The minimum number of pings per member. This number allows at least one ping of each kind: direct, indirect and TCP.
  */
 const MIN_CALLS = 4
-/** Once any member has answered, the roll call's timeout is multiplied by this factor. */
+/** Once a member has answered, and this node is not cut off, the roll call's timeout is multiplied by this factor. */
 const WITNESSED_TIMEOUT = 2 / 3
 
 /** A member that has not answered. */
@@ -110,7 +110,8 @@ export class RollCall {
    */
   #isOver(): boolean {
     if (this.#absent.size === 0) return true
-    const timeout = this.#timeoutPeriods * (this.#present.size > 0 ? WITNESSED_TIMEOUT : 1)
+    const isWitnessed = this.#present.size > 0 && this.#context.isolation?.isCutOff !== true
+    const timeout = this.#timeoutPeriods * (isWitnessed ? WITNESSED_TIMEOUT : 1)
     const tolerance = this.#context.tolerancePeriods + 2 + PASS_PERIODS // counted from the last member's first call
     if (this.#period < Math.max(timeout, tolerance) || this.#period <= this.#lastAnswerPeriod + PASS_PERIODS)
       return false

@@ -142,12 +142,12 @@ describe('a durable folder', () => {
     await net.settle(host.crdt('hits', GCounter, { durable: '/hits' }))
     await writeAndStop(net, [host])
     const moved = await net.restart(host, { key: keyOf(1), join: 'production0' })
-    const refusal = { code: 'ERR_FOREIGN_CLUSTER', message: expect.stringContaining('rm /flags/cluster.json') }
+    const refusal = { code: 'ERR_FOREIGN_CLUSTER', message: expect.stringContaining('rm /flags/cluster') }
     await expect(openFlags(net, moved)).rejects.toMatchObject(refusal)
     await expect(net.settle(moved.crdt('hits', GCounter, { durable: '/hits' }))).rejects.toThrow(/another cluster/)
     await net.advance(60_000)
     expect(flags.get('db')?.text).toBe('production')
-    net.disk(moved).remove('/flags/cluster.json')
+    net.disk(moved).remove('/flags/cluster')
     await openFlags(net, moved)
     await net.until(() => flags.get('db')?.text === 'staging')
   })

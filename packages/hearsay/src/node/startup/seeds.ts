@@ -15,7 +15,7 @@ import { DEFAULT_PORT, type NodeSettings } from '../settings.ts'
 import type { ClusterId } from './cluster-id.ts'
 import { graceOf, type Outcome, type StartupEnv } from './protocol/env.ts'
 import { MAX_ADDRESSES } from './protocol/seed-watcher.ts'
-import { mayHideCluster, Startup } from './protocol/startup.ts'
+import { mayHideCluster, SEED_TIMEOUT_MS, Startup } from './protocol/startup.ts'
 import type { StartGate } from './start-gate.ts'
 
 /** A lookup that takes longer than this causes a warning, but is not canceled. */
@@ -63,6 +63,8 @@ export class Seeds {
   /** Whether the node has the `partition` option. */
   hasQuorum = false
   gate: StartGate | undefined
+  /** See `seedWaitMs()` in `plugin.ts`. */
+  waitedMs = 0
   readonly #context: SeedsContext
   readonly #host: NodeHost
   readonly #resolve = { ready(): void {}, tried(): void {} }
@@ -122,7 +124,9 @@ export class Seeds {
   }
 
   bootstrap(): boolean {
-    return this.#startup?.bootstrap() === true
+    const hasStarted = this.#startup?.bootstrap() === true
+    if (hasStarted) this.waitedMs = Math.max(this.waitedMs, SEED_TIMEOUT_MS - graceOf(this.#context.settings.swim))
+    return hasStarted
   }
 
   onConnectionLost(peer: PeerId): void {
@@ -223,6 +227,7 @@ export class Seeds {
     const { swim, serf, clusterId, run, invite, warn } = this.#context
     const host = this.#host
     const at = (address: string): PeerId => this.#peerAt(address) as PeerId
+    const startedAt = host.now()
     const machines = (): number =>
       new Set([...swim.layer.members()].filter(isLive).map(({ peer }) => host.network.book.hostOf(peer))).size
     return {
@@ -249,6 +254,7 @@ export class Seeds {
         // record.
         const member = this.#hasJoined ? undefined : swim.layer.randomLive()
         if (member !== undefined) this.#joinMember(member)
+        this.waitedMs = host.now() - startedAt
         this.#hasFounded = hasFounded
         if (hasFounded) clusterId.found()
         for (const { code, message, advice } of this.findings())

@@ -8,6 +8,7 @@ import { existsSync, realpathSync } from 'node:fs'
 import { open, readdir, rm, symlink } from 'node:fs/promises'
 import { connect, createServer } from 'node:net'
 import { join, resolve } from 'node:path'
+import { HearsayError } from 'hearsay-common'
 import { fileError } from 'hearsay-common/io'
 import { createFolder, errorCode, sleep } from 'hearsay-common/node'
 import type { Lock } from '../../host/host.ts'
@@ -30,8 +31,11 @@ export async function tryLock(folder: string): Promise<Lock | undefined> {
       if (lock !== undefined) return lock
     }
     return undefined
-  } catch (error) {
-    throw fileError(error, folder)
+  } catch (cause) {
+    const { code, syscall } = cause as NodeJS.ErrnoException
+    if (code !== 'EACCES' || syscall !== 'connect') throw fileError(cause, folder)
+    const advice = `once that user's process has ended, run "rm ${join(folder, 'lock-*')}"`
+    throw new HearsayError('ERR_FILE', `${folder} was locked by another user, such as root: ${advice}`, { cause })
   }
 }
 

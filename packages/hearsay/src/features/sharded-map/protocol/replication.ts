@@ -66,11 +66,14 @@ export interface ReplicationOwner
   hasQuorum(): boolean
   /** Returns for how long this node has suspected a member that has not answered since, in milliseconds. */
   silentMs(instance: number): number
-  /**
-   * Returns how long a view change waits for the members that may have run after this one, in milliseconds.
-   * @param isHostDown - Whether all members have stopped, and some have not returned.
-   */
-  diskWaitMs(view: View, isHostDown: boolean): number
+  /** Returns whether a member of the cluster has gone silent less than {@link SILENCE_MS} ago, and may return. */
+  hasSilentMembers(): boolean
+  /** Returns how long this node has waited for its seeds, in milliseconds. */
+  seedWaitMs(): number
+  /** Returns the number of live members of the cluster, whether or not they have the map open. */
+  liveCount(): number
+  /** How long a view change waits for a member that may be about to open its disk, in milliseconds. */
+  readonly graceMs: number
 }
 
 /** One attempt to move the ring to a new view. Any change of the members abandons it, and starts the next. */
@@ -718,40 +721,50 @@ export class Replication implements ReplicatedShards {
   /**
    * Looks for the copies of missing members in the data directory. Returns the outages that remain.
    *
-   * After a pause, or after all members have stopped, it also waits for the members on other hosts. Any missing owner may
-   * then have run last, and so have the newest data (Skeen, "Determining the Last Process to Fail", 1985).
+   * It also waits while the history itself may be incomplete. After a pause, or after all members have stopped, any
+   * missing owner may have run last (Skeen, "Determining the Last Process to Fail", 1985). If the map is new to all
+   * members of the view, a silent member may have had it open.
    */
   *#awaitDisks({ present }: ViewChange, view: View, outages: Outages): Work<Outages> {
     const history = this.#history
+    const owner = this.#owner
     const isColdStart = !history.isUnbrokenIn(view)
     const away = yield* outages.findAwaited()
     const missing = isColdStart || this.#mayHaveMissedViews ? history.missingOwners(present) : []
     const mayBeOutdated = missing.length > 0
-    const hasReturned = ({ name }: ViewMember): boolean => view.members.some((one) => one.name === name && one.hasDisk)
-    const isHostDown = isColdStart && !missing.every(hasReturned)
+    const withDisks = view.members.filter(({ hasDisk }) => hasDisk)
+    const hasReturned = ({ name }: ViewMember): boolean => withDisks.some((member) => member.name === name)
+    const down = isColdStart ? missing.filter((one) => !hasReturned(one) && !history.timedOut.has(one.id)) : []
+    const waitMs = (): number =>
+      Math.max(
+        down.length > 0 ? SILENCE_MS - owner.seedWaitMs() : 0,
+        mayBeOutdated && (!isColdStart || withDisks.length < owner.liveCount()) ? owner.graceMs : 0,
+        history.latest === 0 && owner.hasSilentMembers() ? SILENCE_MS : 0,
+      )
     const known = new Set(present)
     for (let isDone = !isColdStart && !mayBeOutdated && away.length === 0; !isDone; ) {
       const since = (this.#waitingSince ??= this.#env.now())
       let isBusy = this.#disk === undefined ? false : undefined
       this.#disk?.directory.search(known, (result) => ((isBusy = result), this.#wake()))
       yield* until(() => isBusy !== undefined)
-      const hasTime = mayBeOutdated && this.#env.now() < since + this.#owner.diskWaitMs(view, isHostDown)
       const retryAt = this.#ticks + SEARCH_TICKS.waiting
       // Keep waiting for as long as a process that is not a member has a copy open on this host, if that copy may have
       // the newest data.
-      isDone = !hasTime && !(isBusy && (isColdStart || mayBeOutdated))
+      isDone = this.#env.now() >= since + waitMs() && !(isBusy && (isColdStart || mayBeOutdated))
       if (!isDone) yield* until(() => this.#ticks >= retryAt)
+    }
+    if (down.length > 0) {
+      this.#giveUp(down.map(({ id }) => id)) // so that the members which started later stop waiting too
+      yield 0 // that has abandoned this view change
     }
     this.#waitingSince = undefined
     // Make deletions leave tombstones, because a stopped member may return with deleted keys on its disk. The same
     // applies if the history is empty, because the members then cannot know whether such a disk exists.
     const mayReturn = away.some((one) => one.view.hasDisks && !history.hasCollected(one.view))
     if (mayBeOutdated || mayReturn || (view.hasDisks && history.latest === 0)) this.keepTombstones(TOMBSTONE_MS)
-    for (const member of away.flatMap(awaitedIn)) {
-      // If a member has returned under the same name but without its stored copy, that copy is lost.
+    // If a member has returned under the same name but without its stored copy, that copy is lost.
+    for (const member of away.flatMap(awaitedIn))
       if (member.hasDisk && hasReturned(member)) history.exited.add(member.id)
-      else if (isHostDown) history.timedOut.add(member.id) // the wait above was for its shards too
-    }
     return away.length === 0 ? outages : history.outagesIn(present, false)
   }
 
@@ -953,7 +966,8 @@ export class Replication implements ReplicatedShards {
     for (const link of this.#links.values())
       if (link.onTick() >= STALLED_TICKS) this.#ownership.checkConnection(link.peer)
     this.#disk?.onTick()
-    this.#checkDeadlines()
+    const overdue = [...this.#deadlines].flatMap(([id, deadline]) => (deadline <= this.#env.now() ? id : []))
+    if (overdue.length > 0 && this.#change.phase === 'settled') this.#giveUp(overdue)
     if (++this.#ticks % 10 !== 0) return
     // Search the data directory again. A paused process that had a copy open may have exited since the last search.
     const isSearchDue = this.#ticks % SEARCH_TICKS[this.hasUnavailable ? 'unavailable' : 'later'] === 0
@@ -965,12 +979,10 @@ export class Replication implements ReplicatedShards {
     if (this.awaited.length > 0) this.#emit('awaiting')
   }
 
-  /** Gives up on the members that have been silent for too long. A view change tells the other members. */
-  #checkDeadlines(): void {
-    if (this.#change.phase !== 'settled') return
-    const overdue = [...this.#deadlines].filter(([, deadline]) => deadline <= this.#env.now())
-    for (const [id] of overdue) this.#history.timedOut.add(id)
-    if (overdue.length > 0) this.#restart()
+  /** Gives up on members that have been silent for too long. Starts a view change, which tells the other members. */
+  #giveUp(ids: readonly number[]): void {
+    for (const id of ids) this.#history.timedOut.add(id)
+    this.#restart()
   }
 
   #advanceSweep(): void {

@@ -21,7 +21,7 @@ const MAX_WAITING = 1024
  */
 const POLLS = 10
 /** How long a starting node waits for a silent seed. */
-const SEED_TIMEOUT_MS = 30_000
+export const SEED_TIMEOUT_MS = 30_000
 
 /** Decides whether a node joins a cluster, waits, or starts one. See README.md. */
 export class Startup implements SeedWatcherOwner {
