@@ -397,12 +397,20 @@ describe('a sharded map', () => {
     expect(new Set(await all((key) => members[0].map.set(key, 1, { timeoutMs: 15_000 })))).toEqual(new Set([true]))
   })
 
-  it.for([500, 8000])('is not served empty by a member that opens it %i ms into an outage', async (delayMs) => {
-    const { net, members, all } = await start(2, {}, 1)
+  it.for([
+    [500, 'pause'],
+    [8000, 'pause'],
+    [1000, 'partition'],
+  ] as const)('is not served empty by a member that opens it %i ms into a %s', async ([delayMs, fault]) => {
+    const { net, members, add, all } = await start(0, {}, 1, { latency: 40 })
+    for (let i = 0; i < 2; i++) await net.settle((await add({}, { zone: 'holders' })).map.ready())
     await all((key) => members[0].map.set(key, 1))
     const late = await net.createNode({ join: 'n0', zone: 'other', plugins: [shardedMap()] })
     await net.settle(late.ready())
-    for (const { node } of members) net.block(node, 15_000)
+    await net.advance(2000)
+    const holders = members.map(({ node }) => node)
+    if (fault === 'pause') for (const node of holders) net.block(node, 15_000)
+    else net.setTimeout(net.partition([late], holders), 12_000)
     await net.advance(delayMs)
     expect(new Set(await all((key) => late.shardedMap('m').get(key)))).toEqual(new Set([1]))
   })

@@ -753,6 +753,7 @@ export class Replication implements ReplicatedShards {
       isDone = this.#env.now() >= since + waitMs() && !(isBusy && (isColdStart || mayBeOutdated))
       if (!isDone) yield* until(() => this.#ticks >= retryAt)
     }
+    yield* until(() => this.#ownership.isConfirmed) // a member that has just returned may have the map open
     if (down.length > 0) {
       this.#giveUp(down.map(({ id }) => id)) // so that the members which started later stop waiting too
       yield 0 // that has abandoned this view change
