@@ -21,6 +21,8 @@ const LAYOUTS = {
 const YEAR_MS = 365 * 86_400_000
 const ABSENCES_MS = [60 * SECOND, 7200 * SECOND, YEAR_MS]
 const RECOVERY_MS = 120 * SECOND
+/** How long the map may need to become ready if all of its disks are present. */
+const TOGETHER_MS = 10 * SECOND
 /** Longer than the grace period, in which a starting cluster does not use its disks. */
 const QUIET_MS = 8 * SECOND
 /** More changes of a shard's owner than its version vector remembers. */
@@ -36,12 +38,13 @@ interface Worker {
 }
 
 /** Returns a plugin that makes a map's storage take time. A process that ends before a flush loses the writes since the last one. */
-function slowStorage(delayMs: () => number, onStep: () => void): Plugin {
+function slowStorage(delayMs: () => number | undefined, onStep: () => void): Plugin {
   return {
     name: 'slow-storage',
     setup({ host }) {
       const open = host.openStorage.bind(host)
-      const pause = (): Promise<void> => new Promise((resolve) => host.schedule(delayMs(), () => resolve(onStep())))
+      const pause = (ms = delayMs()): Promise<void> =>
+        new Promise((resolve) => (ms === undefined ? resolve() : host.schedule(ms, () => resolve(onStep()))))
       host.openStorage = async (...args) => {
         const storage = await open(...args)
         const [write, close] = [storage.write.bind(storage), storage.close?.bind(storage)]
@@ -49,7 +52,11 @@ function slowStorage(delayMs: () => number, onStep: () => void): Plugin {
         await flushed
         storage.write = (batch, onDurable) => {
           const flush = (): Promise<void> => new Promise((resolve) => write(batch, resolve))
-          flushed = flushed.then(pause).then(flush).then(pause).then(onDurable)
+          flushed = flushed
+            .then(() => pause())
+            .then(flush)
+            .then(() => pause())
+            .then(onDurable)
         }
         storage.close = () => flushed.then(close)
         return storage
@@ -73,14 +80,20 @@ export async function runDisks(
   const latency = pick([0.2, 2, 10], random)
   const flushMs = pick([1, 5, 30], random)
   let onStep = (): void => {}
-  /** Whether every step of the disks takes the same time, so that processes which collide once collide again. */
+  /** Whether the disks take no time, so that processes which collide once collide again. */
   let isInStep = false
   const storage = slowStorage(
-    () => (isInStep ? flushMs : randomInt(random, flushMs + 1)),
+    () => (isInStep ? undefined : randomInt(random, flushMs + 1)),
     () => onStep(),
   )
   const plugins = [...mapPlugins(), storage] as const
-  const net = virtualNetwork({ seed, latency, jitterMs: latency, plugins, checkInvariants: seed % 7 === 0 })
+  const net = virtualNetwork({
+    seed,
+    latency,
+    jitterMs: pick([0, latency], random),
+    plugins,
+    checkInvariants: seed % 7 === 0,
+  })
   const history = new MapHistory(setup)
   const faults: Fault[] = []
   const problems: string[] = []
@@ -187,12 +200,15 @@ export async function runDisks(
   }
   /** Opens the map on several workers at the same instant, among the empty copies that larger starts have left. */
   const startTogether = async (): Promise<void> => {
-    for (const some of layout.length === 1 ? [someOf(workers), someOf(workers), workers] : [workers]) {
+    for (const some of layout.length === 1
+      ? [workers, workers.slice(0, 1), someOf(workers), someOf(workers), workers]
+      : [workers]) {
       await disturb(async () => {
         await stop(running())
         await Promise.all(some.map(async (worker) => (await startNode(worker)).ready()))
         isInStep = true
         some.forEach(open)
+        await Promise.all(some.map(async ({ workload }) => workload?.handle.ready({ timeoutMs: TOGETHER_MS })))
       })
       isInStep = false
     }

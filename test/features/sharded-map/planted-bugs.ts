@@ -35,6 +35,7 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
   },
   'a retry that applies twice': { plant: () => wrap(ShardTable.prototype, 'resultOf', () => undefined) },
   'readiness before the copies exist': {
+    verdict: /^(not linearizable|an operation failed)/, // the successors wait for the killed members' copies
     plant() {
       const original = Object.getOwnPropertyDescriptor(Replication.prototype, 'isSettled') as PropertyDescriptor
       Object.defineProperty(Replication.prototype, 'isSettled', { get: () => true })
