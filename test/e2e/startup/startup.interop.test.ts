@@ -119,11 +119,14 @@ it.concurrent.for([
   expect(stdout.trim(), stderr).toBe(state)
 })
 
-it.concurrent.for(['workers', 'late link'])('stops once members reach it at another address (%s)', async (scene) => {
-  const command = [process.execPath, builtScript('test/e2e/startup/moved-process.js'), scene]
-  const { stdout, stderr } = await runOnPrivateMachine({}, command, { timeoutMs: 60_000 })
-  expect(stdout, stderr).toContain('has changed from 10.9.0.2 to 10.8.0.2')
-})
+it.concurrent.for(['workers', 'late link', 'vpn'])(
+  'stops only if members reach it at another address (%s)',
+  async (scene) => {
+    const command = [process.execPath, builtScript('test/e2e/startup/moved-process.js'), scene]
+    const { stdout, stderr } = await runOnPrivateMachine({}, command, { timeoutMs: 60_000 })
+    expect(stdout, stderr).toContain(scene === 'vpn' ? 'running' : 'has changed from 10.9.0.2 to 10.8.0.2')
+  },
+)
 
 describe.concurrent('a node that binds to loopback', () => {
   const options = { join: '127.0.0.1:7000' }

@@ -59,11 +59,11 @@ export async function runOutage(seed: number): Promise<Outcome> {
   await net.advance(5 * SECOND + randomInt(random, SECOND))
 
   let operations = 0
-  let isOver = false
+  const load = new AbortController()
   const added = new Map(USERS.map((user) => [user, [0]]))
   /** Each user stays with one worker, so only one side changes a cart. */
   const shop = async (user: string, { node, map }: Worker): Promise<void> => {
-    for (let item = 1; !isOver; item++, operations++) {
+    for (let item = 1; !load.signal.aborted; item++, operations++) {
       await net.sleep(randomInt(random, 4 * SECOND))
       const [session, cart] = await Promise.all([map.get(user), map.getEntry(`cart:${user}`)])
       if (session === undefined || cart === undefined)
@@ -94,14 +94,15 @@ export async function runOutage(seed: number): Promise<Outcome> {
   await net.advance(outageMs)
   net.heal()
   await net.advance(15 * SECOND)
-  isOver = true
+  load.abort()
   await net.settle(ended)
 
   const singletons = Number(fault === 'switch' && hosts >= 3 && outageMs <= SINGLETON_MS)
   if (singletons > 0 && jobs !== jobsBefore) problems.push(`the singleton has started ${jobs - jobsBefore} more times`)
   for (const [user, items] of added) {
     const cart = (await net.settle(pick(workers, random).map.get(`cart:${user}`))) as number[] | undefined
-    if (!items.every((item) => cart?.includes(item))) problems.push(`${user} has added ${items}, but has ${cart}`)
+    if (!items.every((item) => cart?.includes(item)))
+      problems.push(`${user} has added ${items.join()}, but has ${cart?.join()}`)
   }
   const setup = `${size} members on ${hosts} hosts, ${hasDisks ? 'with' : 'without'} disks, ${fault} for ${outageMs} ms`
   const failure = problems[0] && `${setup}: ${problems[0]}`

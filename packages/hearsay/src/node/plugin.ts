@@ -324,6 +324,8 @@ export interface PluginMembership {
    * `bootstrap()`, all but a grace period of the longest wait counts as over.
    */
   seedWaitMs(): number
+  /** @internal Returns whether a seed has not answered, although the node has not waited its full time for it. */
+  hasSilentSeed(): boolean
   /**
    * @internal Adds a source of seed addresses. A source that announces this node makes the node a seed only if the
    *   option `join` is empty. Call this method during `setup`.

@@ -5,6 +5,11 @@ import { routeTo, sourceAddressTo } from './advertise-address.ts'
 
 /** How often a node whose address is gone looks for a new one. */
 const CHECK_MS = 1000
+/**
+ * How long the workers of a single machine wait for their address to return, as it does after a restart of a VPN. They
+ * must stop before a sharded map gives up on the other workers, after 30 s.
+ */
+const RETURN_MS = 26_000
 const MAX_ASKED = 3
 
 /**
@@ -28,12 +33,12 @@ export function addressGuard(bind: HostPort, advertised: string, seeds: readonly
         const { joined } = await node.join(others.slice(0, MAX_ASKED).map((one) => formatHostPort(one.host, one.port)))
         return joined[0] && sourceAddressTo(parseAddress(joined[0]).host)
       }
-      const findSuccessor = async (): Promise<string | undefined> => {
+      const findSuccessor = async (goneMs: number): Promise<string | undefined> => {
         const others = node.members().filter(({ self, status }) => !self && status !== 'left')
         const remote = others.filter((member) => member.host !== advertised)
         if (remote.length > 0) return reach(remote.filter(({ status }) => status === 'alive'))
         // The workers of a single machine have all lost the address, so they can answer only at the new one.
-        const next = await routeTo(bind)
+        const next = goneMs < RETURN_MS ? undefined : await routeTo(bind)
         return next && reach(others.map(({ port }) => ({ host: next, port })))
       }
       /** The node may have started before a link was up, on which the other seeds expect it. */
@@ -43,9 +48,10 @@ export function addressGuard(bind: HostPort, advertised: string, seeds: readonly
         return (await reach(listed.filter((seed) => seed.host !== next))) === next ? next : undefined
       }
       const check = async (): Promise<void> => {
+        const since = host.now()
         let next = await findListed()
         while (next === undefined && !node.isClosed && !(await isOwnAddress(advertised))) {
-          next = await findSuccessor()
+          next = await findSuccessor(host.now() - since)
           if (await isOwnAddress(advertised)) return
           if (next === undefined) await new Promise<void>((resolve) => host.schedule(CHECK_MS, resolve))
         }
@@ -56,9 +62,9 @@ export function addressGuard(bind: HostPort, advertised: string, seeds: readonly
         onFailure('changed address')
       }
       let checking: Promise<unknown> | undefined
-      const done = (): undefined => (checking = undefined)
+      const reset = (): undefined => (checking = undefined)
       context.onEvent(({ type }) => {
-        if (type === 'health' || type === 'transport') checking ??= check().then(done, done)
+        if (type === 'health' || type === 'transport') checking ??= check().then(reset, reset)
       })
       return {}
     },

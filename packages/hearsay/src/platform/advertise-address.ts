@@ -105,7 +105,9 @@ function isUsable(bind: HostPort, address: string): boolean {
 async function discover(join: string | readonly string[]): Promise<string[]> {
   const sources = [join].flat().flatMap((seed) => parseSeedSource(seed, DEFAULT_PORT) ?? [])
   const timeout = sleep(DISCOVERY_TIMEOUT_MS, { ref: false }).then(() => [])
-  const lists = sources.map((source) => (source.announce ? [] : Promise.race([source.find().catch(() => []), timeout])))
+  const lists = sources.flatMap((source) =>
+    source.announce ? [] : Promise.race([source.find().catch(() => []), timeout]),
+  )
   return (await Promise.all(lists)).flatMap((list) => list.slice(0, 8).map(({ host }) => host))
 }
 

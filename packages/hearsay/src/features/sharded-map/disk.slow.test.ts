@@ -341,6 +341,18 @@ describe('servers that run while others are down', () => {
     expect(servers.net.now - startedAt).toBeLessThan(35_000)
   })
 
+  it('wait in full for a host that goes silent long after a slow start', async () => {
+    const servers = await filled(2)
+    const { net } = servers
+    servers.kill([0])
+    await net.settle(servers.at(1).map.set('new', 1))
+    net.block(servers.at(1).node, 25_000)
+    const node = await net.restart(servers.at(0).node)
+    await net.advance(120_000)
+    net.block(servers.at(1).node, 15_000)
+    expect(await net.settle(node.shardedMap('m').get('new'))).toBe(1)
+  })
+
   // regression: workers-mistake-each-others-search-for-a-stranger
   it.for([1, 2, 3, 4, 5])('become ready if they open the map at the same instant (seed %i)', async (seed) => {
     const net = virtualNetwork({ seed, plugins: [shardedMap()] })

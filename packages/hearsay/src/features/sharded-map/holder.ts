@@ -297,15 +297,18 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     return !this.context.hasVote() && (!isConfirmed || placement.candidates.length > 0)
   }
 
-  /** Returns whether a member has been silent for less than `SILENCE_MS`, and is not known to have exited. */
+  /**
+   * Returns whether a member or a seed has been silent for less than `SILENCE_MS`. Any refused connection counts as an
+   * exit here, because nothing shows that the member had the map open.
+   */
   #hasSilentMembers(): boolean {
     const { host } = this.context
     const { silent } = this.options
     const recent = [...silent.values()].filter(({ since }) => host.now() < since + SILENCE_MS)
     const unknown = recent.filter(({ instance }) => !this.#exited.has(instance))
     for (const { name, instance } of unknown)
-      host.defer(() => this.isStopped || this.#checkExit(name, instance, () => this.#exited.add(instance)))
-    return unknown.length > 0
+      host.defer(() => this.isStopped || this.#checkExit(name, instance, () => this.#exited.add(instance), true))
+    return unknown.length > 0 || this.plugin.membership.hasSilentSeed()
   }
 
   /** Schedules one call of {@link onProgress} for all events of the current event-loop callback. */
@@ -372,7 +375,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
    * Calls `onExited` if a failed member is known not to return: it was removed or replaced, or its port on this host is
    * closed. A refusal from another host proves nothing, because a firewall can send it.
    */
-  #checkExit(name: string, instance: number, onExited: () => void): void {
+  #checkExit(name: string, instance: number, onExited: () => void, trustsRefusal = false): void {
     const { node, host, ownership, run } = this.context
     const { membership } = this.plugin
     const member = node.member(name)
@@ -382,7 +385,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     // instance in the member list may be the older of the two.
     if (isReplaced && member.status !== 'alive' && !ownership.hasSeenGo(instance)) return
     if (isReplaced || membership.serf.layer.hasLeft(name)) host.defer(onExited)
-    else if (peer !== undefined && membership.isSameHost(membership.self, peer))
+    else if (peer !== undefined && (trustsRefusal || membership.isSameHost(membership.self, peer)))
       run(() => membership.swim.layer.checkExit({ node: name, peer }, () => host.defer(onExited)))
   }
 

@@ -430,6 +430,23 @@ describe('a sharded map', () => {
     expect(new Set(await all((key) => map.get(key)))).toEqual(new Set([1]))
   })
 
+  it('is not served empty by a new worker that has met only another worker of its host', async () => {
+    const { net, members, all } = await start(2)
+    await all((key) => members[0].map.set(key, 1))
+    const sibling = await net.createNode()
+    const worker = await net.createNode({ join: [sibling.address, 'n0'], plugins: [shardedMap()] })
+    const holders = members.map(({ node }) => node)
+    net.setTimeout(net.partition([sibling, worker], holders), 20_000)
+    expect(new Set(await all((key) => worker.shardedMap('m').get(key)))).toEqual(new Set([1]))
+  })
+
+  it('opens without a long wait just after a process has crashed on another host', async () => {
+    const { net, members } = await start(3)
+    net.crash(members[2].node)
+    await net.advance(4000)
+    expect(await net.settle(members[0].node.shardedMap('new').set('key', 1, { timeoutMs: 1000 }))).toBe(true)
+  })
+
   it.for(['crash', 'cutPower'] as const)('serves all keys 30 seconds after a %s of all other hosts', async (end) => {
     const { net, members, all } = await start(4)
     const startedAt = net.now

@@ -93,7 +93,7 @@ describe('a subscriber that was away', () => {
   })
 
   // regression: cut-without-gap
-  it.each(sample([70_000, 30 * MINUTE]))(
+  it.each(sample([90_000, 30 * MINUTE]))(
     'gets an exact gap within 3 s of a partition of %i ms, from a quiet publisher',
     async (ms) => {
       const net = virtualNetwork()

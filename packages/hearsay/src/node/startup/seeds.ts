@@ -73,6 +73,8 @@ export class Seeds {
   #startup: Startup | undefined
   #hasJoined = false
   #hasFounded = false
+  /** Until this time, a silent seed may just be in a short outage. */
+  #seedsExpectedUntil = 0
   #isUdpBlocked: boolean
   #nextJoinAt = 0
   #isStopped = false
@@ -87,6 +89,11 @@ export class Seeds {
     this.ready = new Promise((resolve) => (this.#resolve.ready = resolve))
     this.tried = new Promise((resolve) => (this.#resolve.tried = resolve))
     this.#listen()
+  }
+
+  /** See `hasSilentSeed()` in `plugin.ts`. */
+  get hasSilentSeed(): boolean {
+    return this.#host.now() < this.#seedsExpectedUntil && this.#startup?.seeds.outcomes.some(mayHideCluster) === true
   }
 
   start(): void {
@@ -106,6 +113,7 @@ export class Seeds {
     const graceMs =
       !hasSeeds && former.size === 0 && (isAddressNew || this.#host.isAddressNew) ? 0 : graceOf(settings.swim)
     for (const source of this.sources) source.announce?.(parseAddress(self))
+    this.#seedsExpectedUntil = this.#host.now() + SEED_TIMEOUT_MS
     this.#startup = new Startup(this.#env(), { self, seeds, former, hasQuorum, graceMs, swim: settings.swim })
     this.#startup.start()
   }
@@ -124,9 +132,10 @@ export class Seeds {
   }
 
   bootstrap(): boolean {
-    const hasStarted = this.#startup?.bootstrap() === true
-    if (hasStarted) this.waitedMs = Math.max(this.waitedMs, SEED_TIMEOUT_MS - graceOf(this.#context.settings.swim))
-    return hasStarted
+    if (this.#startup?.bootstrap() !== true) return false
+    this.waitedMs = Math.max(this.waitedMs, SEED_TIMEOUT_MS - graceOf(this.#context.settings.swim))
+    this.#seedsExpectedUntil = 0
+    return true
   }
 
   onConnectionLost(peer: PeerId): void {

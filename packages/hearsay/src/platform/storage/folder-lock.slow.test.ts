@@ -13,7 +13,7 @@ afterAll(() => rmSync(root, { recursive: true }))
 
 function runWithLock(folder: string, script: string): TestProcess {
   const url = pathToFileURL(builtScript('packages/hearsay/src/platform/storage/folder-lock.js'))
-  const header = `import * as fs from 'node:fs'; import { tryLock } from '${url}'; const folder = process.argv[1];`
+  const header = `import * as fs from 'node:fs'; import { tryLock } from '${url.href}'; const folder = process.argv[1];`
   return new TestProcess(process.execPath, ['--input-type=module', '--eval', header + script, folder])
 }
 

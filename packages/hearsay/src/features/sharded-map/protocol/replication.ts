@@ -66,7 +66,7 @@ export interface ReplicationOwner
   hasQuorum(): boolean
   /** Returns for how long this node has suspected a member that has not answered since, in milliseconds. */
   silentMs(instance: number): number
-  /** Returns whether a member of the cluster has gone silent less than {@link SILENCE_MS} ago, and may return. */
+  /** Returns whether a member or a seed has gone silent less than {@link SILENCE_MS} ago, and may return. */
   hasSilentMembers(): boolean
   /** Returns how long this node has waited for its seeds, in milliseconds. */
   seedWaitMs(): number
@@ -739,7 +739,7 @@ export class Replication implements ReplicatedShards {
       Math.max(
         down.length > 0 ? SILENCE_MS - owner.seedWaitMs() : 0,
         mayBeOutdated && (!isColdStart || withDisks.length < owner.liveCount()) ? owner.graceMs : 0,
-        history.latest === 0 && owner.hasSilentMembers() ? SILENCE_MS : 0,
+        (history.latest === 0 || down.length > 0) && owner.hasSilentMembers() ? SILENCE_MS : 0,
       )
     const known = new Set(present)
     for (let isDone = !isColdStart && !mayBeOutdated && away.length === 0; !isDone; ) {
