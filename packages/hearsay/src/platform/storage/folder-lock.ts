@@ -5,11 +5,11 @@
 import { createHash, randomBytes, randomInt } from 'node:crypto'
 import { once } from 'node:events'
 import { existsSync, realpathSync } from 'node:fs'
-import { open, readdir, rm, symlink } from 'node:fs/promises'
+import { chmod, open, readdir, rm, symlink } from 'node:fs/promises'
 import { connect, createServer } from 'node:net'
 import { join, resolve } from 'node:path'
 import { HearsayError } from 'hearsay-common'
-import { fileError } from 'hearsay-common/io'
+import { fileError, PRIVATE_FILE_MODE } from 'hearsay-common/io'
 import { createFolder, errorCode, sleep } from 'hearsay-common/node'
 import type { Lock } from '../../host/host.ts'
 
@@ -22,6 +22,9 @@ const IS_WINDOWS = process.platform === 'win32'
 /**
  * Locks a folder, and creates it if necessary. Resolves with undefined if another caller has the lock, or is about to.
  * @throws {HearsayError} `ERR_NO_SUCH_FILE` if the parent folder does not exist; `ERR_DISK_FULL`; `ERR_FILE`.
+ * @example
+ * const lock = await tryLock('lock')
+ * await lock?.close()
  */
 export async function tryLock(folder: string): Promise<Lock | undefined> {
   try {
@@ -60,6 +63,7 @@ async function contend(folder: string): Promise<Lock | undefined> {
     const others = (await listSockets(folder)).filter((name) => name !== own)
     // An earlier holder may have removed the new socket as stale, in the instant before it began to listen.
     if ((await hasListener(folder, others)) || !existsSync(path)) return undefined
+    await chmod(path, PRIVATE_FILE_MODE)
     await Promise.all(others.map((name) => remove(join(folder, name))))
     return (lock = { close })
   } finally {
