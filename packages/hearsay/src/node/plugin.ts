@@ -12,6 +12,7 @@ import type {
   MembershipEvent,
   MemberUpdatedEvent,
   Peers,
+  MemberView,
 } from '../core/ports.ts'
 import type { Protocol } from '../core/protocol.ts'
 import type { Host } from '../host/host.ts'
@@ -324,8 +325,8 @@ export interface PluginMembership {
    * `bootstrap()`, all but a grace period of the longest wait counts as over.
    */
   seedWaitMs(): number
-  /** @internal Returns whether a seed has not answered, although the node has not waited its full time for it. */
-  hasSilentSeed(): boolean
+  /** @internal Adds a listener for the member lists that peers send. Those also list recently failed members. */
+  onMemberList(listener: (members: readonly Pick<MemberView, 'node' | 'peer' | 'meta' | 'state'>[]) => void): void
   /**
    * @internal Adds a source of seed addresses. A source that announces this node makes the node a seed only if the
    *   option `join` is empty. Call this method during `setup`.

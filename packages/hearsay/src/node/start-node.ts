@@ -630,7 +630,7 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
         setFormerMembers: (members) => void (this.#seeds.former = members),
         requireQuorum: () => void (this.#seeds.hasQuorum = true),
         seedWaitMs: () => this.#seeds.waitedMs,
-        hasSilentSeed: () => this.#seeds.hasSilentSeed,
+        onMemberList: (listener) => void this.#seeds.listListeners.push(listener),
         addSeeds: (source) => void this.#seeds.sources.push(source),
         setStartGate: (gate) => void (this.#seeds.gate = gate),
         exclude: (name, isExcluded) => this.#layers.run(() => this.#directory.exclude(name, isExcluded)),

@@ -1,5 +1,6 @@
 import { type BoundedMap, errorMessage, HearsayError } from 'hearsay-common'
 import { fileError, type ReadyCheck, type WaitOptions } from 'hearsay-common/io'
+import type { PeerId } from '../../core/env.ts'
 import type { ViewRegister } from '../../core/ports.ts'
 import type { UnconfirmedState } from '../../node/leave.ts'
 import { graceOf } from '../../node/startup/protocol/env.ts'
@@ -298,7 +299,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
   }
 
   /**
-   * Returns whether a member or a seed has been silent for less than `SILENCE_MS`. Any refused connection counts as an
+   * Returns whether a member has been silent for less than `SILENCE_MS`. Any refused connection counts as an
    * exit here, because nothing shows that the member had the map open.
    */
   #hasSilentMembers(): boolean {
@@ -306,9 +307,9 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     const { silent } = this.options
     const recent = [...silent.values()].filter(({ since }) => host.now() < since + SILENCE_MS)
     const unknown = recent.filter(({ instance }) => !this.#exited.has(instance))
-    for (const { name, instance } of unknown)
-      host.defer(() => this.isStopped || this.#checkExit(name, instance, () => this.#exited.add(instance), true))
-    return unknown.length > 0 || this.plugin.membership.hasSilentSeed()
+    for (const { name, instance, peer } of unknown)
+      host.defer(() => this.isStopped || this.#checkExit(name, instance, () => this.#exited.add(instance), peer))
+    return unknown.length > 0
   }
 
   /** Schedules one call of {@link onProgress} for all events of the current event-loop callback. */
@@ -374,18 +375,19 @@ export class Holder extends BaseRing<ShardedMapEvents> {
   /**
    * Calls `onExited` if a failed member is known not to return: it was removed or replaced, or its port on this host is
    * closed. A refusal from another host proves nothing, because a firewall can send it.
+   * @param address - The member's address, if a refusal counts on any host.
    */
-  #checkExit(name: string, instance: number, onExited: () => void, trustsRefusal = false): void {
+  #checkExit(name: string, instance: number, onExited: () => void, address?: PeerId): void {
     const { node, host, ownership, run } = this.context
     const { membership } = this.plugin
     const member = node.member(name)
-    const peer = membership.peerOf(name)
+    const peer = address ?? membership.peerOf(name)
     const isReplaced = member !== undefined && Number.parseInt(member.instance ?? '', 16) !== instance
     // Another instance under the same name does not prove that the member has restarted. After a partition, the
     // instance in the member list may be the older of the two.
     if (isReplaced && member.status !== 'alive' && !ownership.hasSeenGo(instance)) return
     if (isReplaced || membership.serf.layer.hasLeft(name)) host.defer(onExited)
-    else if (peer !== undefined && (trustsRefusal || membership.isSameHost(membership.self, peer)))
+    else if (peer !== undefined && (address !== undefined || membership.isSameHost(membership.self, peer)))
       run(() => membership.swim.layer.checkExit({ node: name, peer }, () => host.defer(onExited)))
   }
 

@@ -430,14 +430,24 @@ describe('a sharded map', () => {
     expect(new Set(await all((key) => map.get(key)))).toEqual(new Set([1]))
   })
 
-  it('is not served empty by a new worker that has met only another worker of its host', async () => {
-    const { net, members, all } = await start(2)
+  it.for([3000, 9000, 18_000])('is not served empty by a process that joins %i ms into an outage', async (delayMs) => {
+    const { net, members, all } = await start(1)
     await all((key) => members[0].map.set(key, 1))
-    const sibling = await net.createNode()
-    const worker = await net.createNode({ join: [sibling.address, 'n0'], plugins: [shardedMap()] })
-    const holders = members.map(({ node }) => node)
-    net.setTimeout(net.partition([sibling, worker], holders), 20_000)
+    const seed = await net.createNode({ join: 'n0' })
+    await net.advance(2000)
+    net.block(members[0].node, 24_000)
+    await net.advance(delayMs)
+    const worker = await net.createNode({ join: seed.address, plugins: [shardedMap()] })
     expect(new Set(await all((key) => worker.shardedMap('m').get(key)))).toEqual(new Set([1]))
+  })
+
+  it('opens at once although a seed is silent that has left long ago', async () => {
+    const { net, members, add } = await start(2)
+    await net.settle(members[1].node.leave())
+    net.cutPower(members[1].node)
+    await net.advance(300_000)
+    const { node } = await add({}, { join: ['n0', 'n1'] })
+    await net.settle(node.shardedMap('new').ready({ timeoutMs: 2000 }))
   })
 
   it('opens without a long wait just after a process has crashed on another host', async () => {

@@ -5,6 +5,7 @@ import type { NodeHost } from '../../host/host.ts'
 import type { SeedSource } from '../../host/seed-source.ts'
 import type { SerfEvent } from '../../membership/serf/events.ts'
 import type { Serf } from '../../membership/serf/serf.ts'
+import type { MemberRecord } from '../../membership/swim/messages.ts'
 import type { Swim } from '../../membership/swim/swim.ts'
 import type { Finding } from '../../transport/ports.ts'
 import type { Joiner } from '../joiner.ts'
@@ -65,6 +66,7 @@ export class Seeds {
   gate: StartGate | undefined
   /** See `seedWaitMs()` in `plugin.ts`. */
   waitedMs = 0
+  readonly listListeners: ((members: readonly MemberRecord[]) => void)[] = []
   readonly #context: SeedsContext
   readonly #host: NodeHost
   readonly #resolve = { ready(): void {}, tried(): void {} }
@@ -73,8 +75,6 @@ export class Seeds {
   #startup: Startup | undefined
   #hasJoined = false
   #hasFounded = false
-  /** Until this time, a silent seed may just be in a short outage. */
-  #seedsExpectedUntil = 0
   #isUdpBlocked: boolean
   #nextJoinAt = 0
   #isStopped = false
@@ -89,11 +89,6 @@ export class Seeds {
     this.ready = new Promise((resolve) => (this.#resolve.ready = resolve))
     this.tried = new Promise((resolve) => (this.#resolve.tried = resolve))
     this.#listen()
-  }
-
-  /** See `hasSilentSeed()` in `plugin.ts`. */
-  get hasSilentSeed(): boolean {
-    return this.#host.now() < this.#seedsExpectedUntil && this.#startup?.seeds.outcomes.some(mayHideCluster) === true
   }
 
   start(): void {
@@ -113,7 +108,6 @@ export class Seeds {
     const graceMs =
       !hasSeeds && former.size === 0 && (isAddressNew || this.#host.isAddressNew) ? 0 : graceOf(settings.swim)
     for (const source of this.sources) source.announce?.(parseAddress(self))
-    this.#seedsExpectedUntil = this.#host.now() + SEED_TIMEOUT_MS
     this.#startup = new Startup(this.#env(), { self, seeds, former, hasQuorum, graceMs, swim: settings.swim })
     this.#startup.start()
   }
@@ -134,7 +128,6 @@ export class Seeds {
   bootstrap(): boolean {
     if (this.#startup?.bootstrap() !== true) return false
     this.waitedMs = Math.max(this.waitedMs, SEED_TIMEOUT_MS - graceOf(this.#context.settings.swim))
-    this.#seedsExpectedUntil = 0
     return true
   }
 
@@ -198,6 +191,7 @@ export class Seeds {
         // own entry in the member list that it sent.
         const sender = requester && members.find(({ meta }) => instanceIn(meta) === requester)
         clusterId.merge(id)
+        for (const listener of this.listListeners) listener(members)
         if (waiting > 0) clusterId.onWaiting(requester ?? responder ?? 0)
         this.#startup?.onMemberList(this.#describe(sender ? sender.peer : from), waiting)
       },

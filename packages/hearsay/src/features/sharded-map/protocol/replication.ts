@@ -66,7 +66,7 @@ export interface ReplicationOwner
   hasQuorum(): boolean
   /** Returns for how long this node has suspected a member that has not answered since, in milliseconds. */
   silentMs(instance: number): number
-  /** Returns whether a member or a seed has gone silent less than {@link SILENCE_MS} ago, and may return. */
+  /** Returns whether a member of the cluster has gone silent less than {@link SILENCE_MS} ago, and may return. */
   hasSilentMembers(): boolean
   /** Returns how long this node has waited for its seeds, in milliseconds. */
   seedWaitMs(): number
