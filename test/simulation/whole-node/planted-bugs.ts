@@ -111,7 +111,17 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     checker: 'only an unreachable member fails',
     plan: planWith('broken link', 40),
     options: {
-      swim: { indirectChecks: 0, streamPing: false, gossipNodes: 0, notifySuspects: false, suspicionMult: 1 },
+      swim: {
+        indirectChecks: 0,
+        streamPing: false,
+        gossipNodes: 0,
+        notifySuspects: false,
+        suspicionMult: 1,
+        pauseToleranceMs: 0,
+        suspicionMaxTimeoutMult: 1,
+        probeIntervalMs: 200,
+        probeTimeoutMs: 100,
+      },
     },
   },
   { checker: 'one member event per change', plan: RESTART, tamper: (node) => intercept(node, 'join', stutter) },
