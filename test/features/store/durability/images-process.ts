@@ -37,7 +37,7 @@ async function tryImages({ log, folder }: ImagesPlan): Promise<ImagesResult> {
     if (event.type === 'acknowledged') acknowledged = event.batch
     if (event.type === 'named') {
       isNamed = true
-      if (disk.unflushed > 0) failures.push('the file was linked before it was flushed')
+      if (disk.unflushed > 0) failures.push('the file was renamed before it was flushed')
     }
     if (!isNamed || (event.type !== 'written' && event.type !== 'flushed')) continue
     if (event.type === 'flushed') flushes++

@@ -7,7 +7,7 @@ export type DiskEvent =
   | { readonly type: 'written'; readonly write: DiskWrite }
   /** These writes are durable. */
   | { readonly type: 'flushed'; readonly writes: readonly DiskWrite[] }
-  /** The file was linked under its final name. */
+  /** The file was given its final name. */
   | { readonly type: 'named' }
   /** The process reported a batch as durable. */
   | { readonly type: 'acknowledged'; readonly batch: number }
@@ -19,7 +19,8 @@ export interface DiskWrite {
 }
 
 /** The system calls that a {@link TraceReader} understands. */
-export const TRACED = 'openat,close,lseek,?link,?linkat,write,writev,pwrite64,pwritev,fsync,fdatasync,ftruncate,msync'
+export const TRACED =
+  'openat,close,lseek,?rename,?renameat,?renameat2,write,writev,pwrite64,pwritev,fsync,fdatasync,ftruncate,msync'
 
 /** An open file descriptor of the storage file. */
 interface OpenFile {
@@ -82,7 +83,7 @@ class TraceReader {
     if (name === 'openat') this.#open(text, result)
     else if (name === 'close') this.#files.delete(descriptor)
     else if (name === 'lseek' && file !== undefined) file.position = result
-    else if (name.startsWith('link') && result === 0) yield { type: 'named' }
+    else if (name.startsWith('rename') && result === 0) yield { type: 'named' }
     if (writes.length === 0) return
     if (name.includes('write') && result !== writes[0]?.bytes.length)
       throw new Error(`short write: ${text.slice(-100)}`)
@@ -94,7 +95,7 @@ class TraceReader {
 
   #open(text: string, descriptor: number): void {
     const path = dataIn(text).toString()
-    if (descriptor < 0 || !/\.mdb(-[0-9a-f-]+)?$/.test(path)) return
+    if (descriptor < 0 || !/\.mdb(-new)?$/.test(path)) return
     this.#files.set(descriptor, { isSynced: text.includes('O_DSYNC') || text.includes('O_SYNC'), position: 0 })
   }
 }
