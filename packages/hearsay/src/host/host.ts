@@ -62,7 +62,7 @@ export interface Host {
   isLocked(folder: string): Promise<boolean>
 }
 
-/** @internal The exclusive lock on a folder. */
+/** The exclusive lock on a folder. */
 export interface Lock {
   close(): Promise<void>
 }
