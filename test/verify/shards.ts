@@ -19,7 +19,7 @@ export const SHARDS: Readonly<Record<string, Shard>> = {
   protocols: shard(
     2,
     `aggregation consistency determinism documents endpoints ledger operation-counts overlays override-rules
-    partition pubsub reconcile relay rolling-restart rumors scuttlebutt short-outage shrink silent-machine startup-model stock store-regions store
+    isolation partition pubsub reconcile relay rolling-restart rumors scuttlebutt short-outage shrink silent-machine startup-model stock store-regions store
     topic-routing values fuzz-structure maelstrom ownership-model api-types vectors consistent-hash-vectors
     crdt-vectors gossipsub-vectors maelstrom-vectors negentropy-vectors phi-vectors riblt-vectors siphash-vectors`,
   ),

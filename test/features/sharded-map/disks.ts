@@ -37,8 +37,11 @@ interface Worker {
   workload?: MapWorkload | undefined
 }
 
-/** Returns a plugin that makes a map's storage take time. A process that ends before a flush loses the writes since the last one. */
-function slowStorage(delayMs: () => number | undefined, onStep: () => void): Plugin {
+/**
+ * Returns a plugin that makes a map's storage take time. A process that ends before a flush loses the writes since the last one.
+ * @param onStep - Called after each delay. The storage also waits for its result.
+ */
+export function slowStorage(delayMs: () => number | undefined, onStep: () => Promise<void> | void): Plugin {
   return {
     name: 'slow-storage',
     setup({ host }) {

@@ -325,6 +325,11 @@ export interface PluginMembership {
    * `bootstrap()`, all but a grace period of the longest wait counts as over.
    */
   seedWaitMs(): number
+  /**
+   * @internal Keeps a connection to a live member, so that the member is declared failed as soon as its process exits.
+   * `onExit` is called just before that.
+   */
+  watchExit(peer: PeerId, onExit: () => void): void
   /** @internal Adds a listener for the member lists that peers send. Those also list recently failed members. */
   onMemberList(listener: (members: readonly Pick<MemberView, 'node' | 'peer' | 'meta' | 'state'>[]) => void): void
   /**

@@ -226,6 +226,7 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
     if (signed !== undefined)
       this.#swim.on('member-gone', ({ member }) => this.#layers.run(() => signed.onGone(member)))
     this.#swim.on('input-rejected', ({ code }) => this.#transport.countDrop(code))
+    swim.onUnexpectedVerdict((peer) => this.#transport.exits.onVerdict(peer))
     swim.askBeforeJoining(() => this.#cluster.current !== undefined)
     for (const type of ['join', 'update', 'leave', 'reap'] as const)
       this.#serf.on(type, ({ member }) => this.#cluster.onMember(member, type === 'leave' || type === 'reap'))
@@ -397,7 +398,7 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
     this.#settings.signal?.removeEventListener('abort', this.#onAbort)
     this.#plugins.closing()
     try {
-      this.#transport.close()
+      this.#transport.close(this.#swim.layer.find(this.name)?.state === 'left')
     } catch (error) {
       void Promise.resolve().then(() => this.#onInternalError(error)) // by then, `close()` has returned
     }
@@ -457,6 +458,15 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
       'ERR_TOO_LARGE',
       `the ${parts} are ${excess} bytes too large for a datagram of ${maxDatagramBytes}: ${advice}`,
     )
+  }
+
+  #watchExit(peer: PeerId, onExit: () => void): void {
+    const name = this.#directory.nameAt(peer)
+    if (name === undefined || !this.#settings.swim.refusalEvidence || this.isClosed) return
+    this.#transport.exits.watch(peer, {
+      ping: (onAck) => this.#layers.run(() => this.#swim.layer.ping(peer, onAck)),
+      onExit: () => this.#layers.run(() => (onExit(), this.#swim.layer.declareExit(name))),
+    })
   }
 
   #onRuntimeEvent(event: RuntimeEvent): void {
@@ -630,6 +640,7 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
         setFormerMembers: (members) => void (this.#seeds.former = members),
         requireQuorum: () => void (this.#seeds.hasQuorum = true),
         seedWaitMs: () => this.#seeds.waitedMs,
+        watchExit: (peer, onExit) => this.#watchExit(peer, onExit),
         onMemberList: (listener) => void this.#seeds.listListeners.push(listener),
         addSeeds: (source) => void this.#seeds.sources.push(source),
         setStartGate: (gate) => void (this.#seeds.gate = gate),

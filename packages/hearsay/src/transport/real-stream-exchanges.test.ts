@@ -65,6 +65,7 @@ function setUp() {
     },
     onUndeliverable: (to, _message, { reason }) => outcomes.push(`${book.describe(to)} ${reason}`),
     onUnreachable() {},
+    onWatch: () => expect.unreachable(),
     onConnection: () => expect.unreachable(),
   })
   const dial = (message: Message): (typeof dials)[number] => {

@@ -11,6 +11,7 @@ import { type Refusal, type StreamAck, type StreamPing, SWIM_TAGS } from '../mem
 import { isForeignRefusal } from './cluster-guard.ts'
 import { CONNECTION_MARKER } from './connection.ts'
 import { reportEviction, type TransportContext } from './context.ts'
+import { WATCH_MARKER } from './exit-watcher.ts'
 import { CLASSES } from './frames.ts'
 
 /**
@@ -45,6 +46,8 @@ export interface StreamListener {
   onUnreachable(peer: PeerId): void
   /** Called when a peer opens a persistent connection. Returns the socket's new listener. */
   onConnection(socket: Socket, host: string, firstChunk: Uint8Array): SocketListener
+  /** Called when a peer opens an idle connection, to watch for this process's exit. Returns the socket's new listener. */
+  onWatch(socket: Socket, host: string): SocketListener
 }
 
 interface Inbound {
@@ -125,8 +128,11 @@ export class StreamExchanges {
       onClose: () => this.#forget(inbound),
       onData: (chunk) => {
         if (inbound.reader === undefined) return
-        if (slot.bytes > 0 || chunk[0] !== CONNECTION_MARKER) return this.#onRequestData(inbound, inbound.reader, chunk)
+        const isWatch = chunk.length === 1 && chunk[0] === WATCH_MARKER
+        if (slot.bytes > 0 || (chunk[0] !== CONNECTION_MARKER && !isWatch))
+          return this.#onRequestData(inbound, inbound.reader, chunk)
         this.#forget(inbound)
+        if (isWatch) return void (forwarder.target = this.#listener.onWatch(socket, remoteHost))
         forwarder.target = this.#listener.onConnection(socket, remoteHost, chunk)
         forwarder.onData(chunk)
       },

@@ -38,6 +38,7 @@ import type { TrafficCounters, TransportContext } from './context.ts'
 import { DatagramQueues } from './datagram-queues.ts'
 import { type BoundPacket, DATAGRAM_OVERHEAD, NativeDatagrams } from './datagrams.ts'
 import { DropLog } from './drop-log.ts'
+import { ExitWatcher } from './exit-watcher.ts'
 import { CLASSES, maxMessageBytes, type Outgoing, PACKET_QUEUE, queueOf, WINDOW_BYTES } from './frames.ts'
 import { Keyring } from './keyring.ts'
 import { ReceiveBudget, SendBudget } from './memory-budgets.ts'
@@ -128,6 +129,7 @@ const MAX_REUSED_BYTES = 2 * 2 ** 20
 export class NodeTransport {
   /** The size of the largest message that fits in a datagram, as measured by `sizeOf`. */
   readonly packetBudget: number
+  readonly exits: ExitWatcher
   readonly #context: TransportContext
   readonly #network: Network
   readonly #addresses: Addresses
@@ -200,12 +202,14 @@ export class NodeTransport {
       send: (to, message, needsConnection) =>
         this.#sendEnvelope(to, envelope(TUNNEL_PROTOCOL, message), needsConnection || !network.hasDatagrams),
     })
+    this.exits = new ExitWatcher(context)
     const streamCodec = new StreamCodec({ ...wire, cipher: (keyring && signer?.wrap(keyring, 'stream')) ?? keyring })
     this.#streams = new StreamExchanges(context, streamCodec, {
       onMessage: (from, message) => this.#deliver(from, message, 'stream', signer?.lastSender),
       onUndeliverable: (to, message, failure) => listener.onEvent({ type: 'undeliverable', to, message, ...failure }),
       onUnreachable: (peer) => this.#pool.testPath(peer),
       onConnection: (socket, remoteHost, chunk) => this.#pool.accept(socket, remoteHost, chunk),
+      onWatch: (socket, remoteHost) => this.exits.accept(socket, remoteHost),
     })
   }
 
@@ -281,6 +285,7 @@ export class NodeTransport {
    */
   disconnect(peer: PeerId, hasLeft: boolean): void {
     this.#pool.disconnect(peer, hasLeft)
+    this.exits.unwatch(peer)
   }
 
   /**
@@ -340,9 +345,10 @@ export class NodeTransport {
   }
 
   /** Writes the queued messages to the open sockets, and then stops the transport. The host closes the sockets. */
-  close(): void {
+  close(hasLeft = false): void {
     if (this.#isClosed) return
     this.#isClosed = true
+    this.exits.close(hasLeft)
     this.#context.loop.close()
     this.#context.control.close()
     this.#pool.close()

@@ -465,8 +465,10 @@ export class SessionStore extends Store {
 
   #sendRenewal(key: string, renewal: Operation): void {
     const endsAt = this.#map.now() + renewal.ttlMs - GRACE_MS
+    // A conditional renewal can undo no later save, so that save need not wait for it.
+    const limits = { timeoutMs: MAX_TIMEOUT_MS, isUnordered: renewal.condition !== CONDITIONS.always }
     const send = (ttlMs: number): Promise<unknown> =>
-      this.#map.change(key, { ...renewal, ttlMs }, { timeoutMs: MAX_TIMEOUT_MS }).catch(async (error: HearsayError) => {
+      this.#map.change(key, { ...renewal, ttlMs }, limits).catch(async (error: HearsayError) => {
         if (error.code !== 'ERR_FILE') throw error
         await this.#map.sleep(DISK_RETRY_MS)
         const leftMs = Math.ceil(endsAt - this.#map.now())

@@ -54,7 +54,7 @@ const SLAB = new Slab()
 export interface CallOptions extends RequestOptions {
   /** Whether the operation fails at once if this node knows that it is cut off from the cluster. */
   readonly failsFast?: boolean
-  /** Whether a `peek` is sent at once, without waiting for this node's earlier operations on the same key. */
+  /** Whether the operation neither waits for this node's other operations on the same key, nor makes them wait. */
   readonly isUnordered?: boolean
   /** `run` is called once if the key's owner has been silent for `afterMs`. That does not cancel the operation. */
   readonly fallback?: { readonly afterMs: number; run(): void }
@@ -201,7 +201,7 @@ export class MapClient {
 
   /** Waits for the operations that have been started so far, awaited or not. Resolves with whether they have ended. */
   async flush(limits: WaitOptions): Promise<boolean> {
-    const calls = Array.from(this.#byKey.values(), ({ groups, queue = [] }) => [...groups.flat(), ...queue]).flat()
+    const calls = Array.from(this.#requests, ({ groups, queue = [] }) => [...groups.flat(), ...queue]).flat()
     const haveEnded = (): boolean => {
       while (calls.at(-1)?.hasEnded === true) calls.pop()
       return calls.length === 0
@@ -221,7 +221,8 @@ export class MapClient {
     const current = options.isUnordered === true ? undefined : this.#precedes(key, operation)
     const refusal = options.failsFast === true ? this.checkReachable() : undefined
     if (refusal !== undefined || signal?.aborted === true) this.#end(call, refusal ?? aborted(signal))
-    else if (current === undefined) this.#send(new Request([[call]], undefined), !isPeek(operation))
+    else if (current === undefined)
+      this.#send(new Request([[call]], undefined), !isPeek(operation) && !options.isUnordered)
     else if ((current.queue?.size ?? 0) >= MAX_QUEUED.perKey || this.#queued >= MAX_QUEUED.total)
       this.#end(call, this.#error('ERR_BUSY', 'was refused, because too many operations are waiting: retry later'))
     else {

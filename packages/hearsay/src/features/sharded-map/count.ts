@@ -126,6 +126,10 @@ export class RecentCounts<C extends Count = Count> {
     return Math.max(MIN_COUNTS, this.#maxBytes() / BYTES_PER_COUNT)
   }
 
+  [Symbol.iterator](): MapIterator<[string, C]> {
+    return this.#counts.entries()
+  }
+
   /** Returns a count whose window has not ended. */
   get(key: string, now: number): C | undefined {
     const count = this.#counts.get(key)

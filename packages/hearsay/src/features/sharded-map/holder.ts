@@ -23,6 +23,8 @@ const BYTES_PER_TOMBSTONE = 1024
 const MAX_REPORTED_KEYS = 10_000
 /** How long `findings()` keeps reporting a full map after a write was refused or a session was evicted. */
 const FULL_MS = 600_000
+/** A map that uses more than this multiple of `maxBytes` has been overfilled by a change of the members. */
+const OVERFULL_MULTIPLE = 1.25
 /** What to do about a full map. */
 export const FULL_ADVICE = 'delete keys, shorten their TTLs, add members, or raise maxBytes'
 /** The advice for keys whose copies are all on failed members. */
@@ -46,6 +48,8 @@ export interface HolderOptions {
    */
   merge(ours: Uint8Array, theirs: Uint8Array): Uint8Array | undefined
   readonly silent: BoundedMap<number, SilentMember>
+  /** The instances whose processes this node has seen exit. */
+  readonly exited: BoundedMap<number, true>
   onStop(): void
 }
 
@@ -70,7 +74,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
   readonly #exited = new Set<number>()
   /** Settles when this node has opened its copy on the disk. Until then, it owns no keys. */
   readonly #opening: Promise<void> | undefined
-  #disk: 'none' | 'opening' | 'open' | HearsayError = 'none'
+  #disk: 'none' | 'opening' | 'full' | 'open' | HearsayError = 'none'
   /** The ids of the members whose absence has been reported. */
   #away: ReadonlySet<number> = new Set()
   /** The latest finding about the map being full, such as a refused write, and when it occurred. */
@@ -113,7 +117,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
 
   /** Whether this node will own keys as soon as it has opened its copy on the disk. */
   get isOpening(): boolean {
-    return this.#disk === 'opening'
+    return this.#disk === 'opening' || this.#disk === 'full'
   }
 
   get maxTombstones(): number {
@@ -154,6 +158,8 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     else if (event.type === 'failed') this.#onFailed(event.name, event.instance)
     else if (event.type === 'loss') this.#onLoss(event.members)
     else if (event.type === 'rejected') this.plugin.countDrop('ERR_OUT_OF_RANGE')
+    else if (event.type === 'overfull') this.#onOverfull()
+    else if (event.type === 'failover') host.afterCallback(() => this.#onFailover())
     else if (event.type === 'evicted') this.#onEvicted()
     else this.#scheduleProgress()
   }
@@ -196,9 +202,10 @@ export class Holder extends BaseRing<ShardedMapEvents> {
 
   override describeWait(): string {
     const busy = this.options.storage?.directory.busy
-    if (this.#disk === 'opening' && this.context.ownership.hasJoined)
-      return 'it has not opened its copy on the disk yet'
-    const failed = this.#replication.change.participants.find(({ link }) => link.hasDiskFailed)
+    if (this.isOpening && this.context.ownership.hasJoined) return 'it has not opened its copy on the disk yet'
+    const failed = this.#replication.change.participants.find(
+      ({ link }) => link.hasDiskFailed && !this.#replication.primary.isExcused(link),
+    )
     if (failed !== undefined) return `the disk of ${failed.link.name} is full or broken: repair it, or stop that member`
     if (!this.#replication.isWaitingForDisks) return super.describeWait()
     return busy
@@ -230,6 +237,15 @@ export class Holder extends BaseRing<ShardedMapEvents> {
       const { code, message, advice } = this.#full
       findings.push({ code, message, advice })
     }
+    const { bytes } = this.shards.local
+    if (this.#full === undefined && bytes > OVERFULL_MULTIPLE * this.options.maxBytes() && this.isHandedOver) {
+      const message = `${settings.subject} does not fit: it uses ${bytes} bytes on this node, which is more than maxBytes`
+      findings.push({ code: 'ERR_STORE_FULL', message, advice: FULL_ADVICE })
+    }
+    if (this.#replication.failover.isActive) {
+      const message = `${settings.subject} keeps no keys on this node, because its disk is failing`
+      findings.push({ code: 'ERR_FILE', message, advice: 'free up space or repair the disk; no restart is needed' })
+    }
     if (typeof this.#disk === 'object') {
       const message = `${settings.subject} keeps no keys on this node: ${this.#disk.message}`
       findings.push({ code: 'ERR_FILE', message, advice: 'resolve that, and restart the process' })
@@ -253,16 +269,21 @@ export class Holder extends BaseRing<ShardedMapEvents> {
   }
 
   protected override get hasKeys(): boolean {
-    return this.#mayOwnKeys && this.isHandedOver
+    const replication = this.#replication
+    const needsNone = replication.failover.isActive || (this.#disk === 'full' && replication.canFailOver())
+    return (this.#mayOwnKeys || needsNone) && this.isHandedOver
   }
 
   get #mayOwnKeys(): boolean {
-    return !this.#isOnProbation && (this.#disk === 'none' || this.#disk === 'open')
+    const canStore = this.#disk === 'none' || (this.#disk === 'open' && !this.#replication.failover.isActive)
+    return canStore && !this.#isOnProbation
   }
 
   protected override readyCheck(): ReadyCheck {
     const check = super.readyCheck()
-    return { ...check, catchUp: (signal) => Promise.all([this.#opening, check.catchUp(signal)]) }
+    const orFailure = (caughtUp: Promise<unknown>): Promise<unknown> =>
+      Promise.race([caughtUp, this.#opening?.then(() => caughtUp) ?? caughtUp])
+    return { ...check, catchUp: (signal) => orFailure(check.catchUp(signal)) }
   }
 
   /**
@@ -322,6 +343,18 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     })
   }
 
+  #onOverfull(): void {
+    this.plugin.countDrop('ERR_OUT_OF_RANGE')
+    this.onFull('does not fit on its members, so its writes wait', 'add members, or raise maxBytes and the heap limit')
+  }
+
+  #onFailover(): void {
+    if (this.isStopped) return
+    if (this.#replication.failover.isActive && this.phase === 'open')
+      this.context.warn('ERR_MAP_FILE', 'this node hands its keys to other members until its disk works again')
+    this.updateWeight()
+  }
+
   /** Reports the eviction of a session in use, which logs a user out. In a cache, such an eviction is normal. */
   #onEvicted(): void {
     const advice = 'raise maxBytes or the heap, add members, shorten maxAge, or limit how often a client can log in'
@@ -374,7 +407,8 @@ export class Holder extends BaseRing<ShardedMapEvents> {
 
   /**
    * Calls `onExited` if a failed member is known not to return: it was removed or replaced, or its port on this host is
-   * closed. A refusal from another host proves nothing, because a firewall can send it.
+   * closed. A refusal from another host proves nothing, because a firewall can send it. Without `requireQuorum`, it is
+   * also enough that this node has seen the process exit.
    * @param address - The member's address, if a refusal counts on any host.
    */
   #checkExit(name: string, instance: number, onExited: () => void, address?: PeerId): void {
@@ -386,7 +420,8 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     // Another instance under the same name does not prove that the member has restarted. After a partition, the
     // instance in the member list may be the older of the two.
     if (isReplaced && member.status !== 'alive' && !ownership.hasSeenGo(instance)) return
-    if (isReplaced || membership.serf.layer.hasLeft(name)) host.defer(onExited)
+    const hasExited = !this.requiresQuorum && this.options.exited.has(instance)
+    if (isReplaced || hasExited || membership.serf.layer.hasLeft(name)) host.defer(onExited)
     else if (peer !== undefined && (address !== undefined || membership.isSameHost(membership.self, peer)))
       run(() => membership.swim.layer.checkExit({ node: name, peer }, () => host.defer(onExited)))
   }
@@ -414,7 +449,10 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     this.#disk = 'opening'
     try {
       await admission
-      await directory.open(this.#replication)
+      await directory.open(this.#replication, () => {
+        this.#disk = 'full'
+        this.#scheduleProgress()
+      })
       this.#disk = 'open'
     } catch (error) {
       this.#disk = fileError(error, 'the data directory')

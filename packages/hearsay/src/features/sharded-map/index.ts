@@ -1,4 +1,4 @@
-import { ByteReader, checkNoOptions, DecodeError, integers, type Rules } from 'hearsay-common'
+import { BoundedMap, ByteReader, checkNoOptions, DecodeError, integers, type Rules } from 'hearsay-common'
 import { MAX_BACKUPS } from '../../core/placement.ts'
 import { unpackTraceContext } from '../../core/trace-context.ts'
 import type { Plugin } from '../../node/plugin.ts'
@@ -41,6 +41,7 @@ const MAX_DEFAULT_BYTES = 512 * 1024 * 1024
  * reach this multiple.
  */
 const FATAL_MULTIPLE = 4
+const MAX_EXITED = 1024
 const { weight, tags, requireQuorum, codec, signal } = RING_RULES
 const RULES: Rules<ShardedMapOptions> = {
   codec,
@@ -79,6 +80,14 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
       let closing: Promise<unknown> | undefined
       const maps = new Map<string, OpenShardedMap<unknown>>()
       const silent = watchSilentMembers(context)
+      const exited = new BoundedMap<number, true>(MAX_EXITED)
+      const watchExits = (): void => {
+        for (const peer of maps.size > 0 ? replication.peers.neighbors : []) {
+          const instance = replication.peers.instanceOf(peer) ?? 0
+          context.membership.watchExit(peer, () => exited.set(instance, true))
+        }
+      }
+      replication.on('member-joined', watchExits)
       let mapsWithDefault = 0
       const defaultMaxBytes = (): number =>
         Math.min(MAX_DEFAULT_BYTES, (HEAP_SHARE * context.host.maxHeapBytes) / Math.max(1, mapsWithDefault))
@@ -149,6 +158,7 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
               storage: directory && { directory, admission: data.open().then(async () => void (await closing)) },
               merge: (ours, theirs) => mergeSessions(format, ours, theirs),
               silent,
+              exited,
               onStop() {
                 if (directory !== undefined) closing = Promise.all([closing, directory.close()])
                 maps.delete(name)
@@ -159,6 +169,7 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
         )
         const map = new OpenShardedMap(context, holder, new MapService(holder, format), connections, options.signal)
         maps.set(name, map)
+        watchExits()
         mapsWithDefault += Number(maxBytes === undefined)
         return map
       }

@@ -55,10 +55,10 @@ export class MapDirectory implements Directory {
 
   /**
    * Opens a stored copy that no process is using, or else creates one, and attaches it to `replication`. Waits while
-   * the disk is full.
+   * the disk is full, and calls `onFull` if it has to.
    * @throws {HearsayError}
    */
-  open(replication: Replication): Promise<void> {
+  open(replication: Replication, onFull: () => void): Promise<void> {
     const { host } = this.#context
     const step = async (): Promise<void> => {
       if (this.#isClosed) return
@@ -76,7 +76,7 @@ export class MapDirectory implements Directory {
     }
     return new Promise((resolve, reject) => {
       const attempt = (): Promise<void> => this.#enqueue(step).then(resolve)
-      this.#monitor.attempt(this.#subject, this.#folders[1], attempt).catch(reject)
+      this.#monitor.attempt(this.#subject, this.#folders[1], attempt).then(() => this.#replication ?? onFull(), reject)
     })
   }
 
@@ -184,7 +184,7 @@ export class MapDirectory implements Directory {
     const subject = this.#subject
     const { code, message } = fileError(cause, path)
     if (this.#isClosed) return
-    this.#context.warn({ code, subject, message: `${subject} refuses writes until its disk works again: ${message}` })
+    this.#context.warn({ code, subject, message: `${subject} cannot be written: ${message}; the node keeps trying` })
     this.#monitor.report(subject, path, cause, async () => storage.retry?.())
     this.#run(() => this.#replication?.onDiskFailure())
   }

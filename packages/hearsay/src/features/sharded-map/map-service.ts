@@ -35,6 +35,8 @@ const PAGE_KEYS = 1000
 const SHARDS_PER_TURN = 1024
 /** A value longer than this is assumed not to be a number, which saves decoding it. */
 const MAX_NUMBER_BYTES = 1024
+/** How often an owner tries to store the counts that it has kept in memory, in milliseconds. */
+const STORE_MS = 1000
 const NO = Uint8Array.of(0)
 const YES = Uint8Array.of(1)
 
@@ -58,6 +60,12 @@ export class MapService {
    * requests that it counted locally before that time, they are ignored.
    */
   readonly #replacements: RecentCounts<Count & { readonly time: number }>
+  /**
+   * The counts that only this owner has, because no disk can store them. As pending writes, they would need memory for
+   * each request, and not for each client.
+   */
+  readonly #unstored: RecentCounts<Count & { readonly entry: Entry }>
+  #isStoreDue = false
 
   constructor(holder: Holder, codec: Codec<unknown>) {
     this.name = holder.name
@@ -74,6 +82,7 @@ export class MapService {
       }
     })
     this.#replacements = new RecentCounts(holder.options.maxBytes)
+    this.#unstored = new RecentCounts(() => 8 * holder.options.maxBytes())
   }
 
   get #now(): number {
@@ -166,7 +175,8 @@ export class MapService {
     const isLazyBatch = operations.every(isLazy)
     const recorded = sequence > 0 ? shards.local.resultOf(id, slot, sequence) : undefined
     if (recorded === 'superseded') return { status: STATUSES.superseded, body: NOTHING }
-    if (isLazyBatch && shards.pending.writes > this.#replacements.capacity) return RETRY
+    const isBacklogged = isLazyBatch && shards.pending.writes > this.#replacements.capacity
+    if (isBacklogged && shards.failedDiskOf(shard) === undefined) return RETRY
     const body =
       recorded ?? (sequence === 0 ? this.#removeExpired(key, shard) : this.#run(key, shard, batch, isLazyBatch))
     const reply = { status: STATUSES.served, body }
@@ -199,10 +209,11 @@ export class MapService {
   ): Uint8Array {
     const writer = writerFor()
     if (!isLazyBatch) this.#evictFor(key, shard, operations)
-    const isNewCount = shard.get(key)?.isTombstone !== false && operations.some(startsCount)
+    const isInMemory = isLazyBatch && this.#shards.failedDiskOf(shard) !== undefined
+    const isNewCount = !isInMemory && shard.get(key)?.isTombstone !== false && operations.some(startsCount)
     const noRoom = isNewCount ? this.#countEviction.makeRoom(shard, key, !isLazyBatch) : undefined
     const now = this.#now
-    const found = shard.get(key)
+    const found = this.#unstoredEntry(key, shard) ?? shard.get(key)
     const stored = found?.isTombstone === true && found.expiresAt <= now ? undefined : found // the sweep removes it
     const first = this.#shards.nextStamp(shard)
     let entry = stored !== undefined && stored.expiresAt > now ? stored : undefined
@@ -236,6 +247,11 @@ export class MapService {
     // A request that changes nothing needs no write, unless it is a retry. A retry must record its result, because the
     // first attempt may still arrive, and must then not run.
     if (entry === stored && last === undefined && !isRetry) return response
+    if (isInMemory) {
+      this.#keepInMemory(key, entry)
+      return response
+    }
+    this.#unstored.set(key, undefined, now)
     const { view, writer: author, version } = last ?? first
     const entries = entry === stored ? [] : [[key, entry] as const]
     const change = { view, writer: author, version, entries, result: { slot, sequence, response } }
@@ -244,14 +260,50 @@ export class MapService {
     return response
   }
 
+  /** Returns a key's count from `#unstored`, unless another owner has changed the key since. */
+  #unstoredEntry(key: string, shard: LocalShard): Entry | undefined {
+    const entry = this.#unstored.get(key, -Infinity)?.entry
+    return entry !== undefined && entry.version > (shard.get(key)?.version ?? 0) ? entry : undefined
+  }
+
+  #keepInMemory(key: string, entry: Entry | undefined): void {
+    const count = this.#countOf(entry, this.#now)
+    this.#unstored.set(key, count && { ...count, entry: entry as Entry }, this.#now)
+    this.#storeLater()
+  }
+
+  #storeLater(): void {
+    const { host, run } = this.#holder.context
+    if (!this.#isStoreDue) host.schedule(STORE_MS, () => this.#holder.isClosed || run(() => this.#store()))
+    this.#isStoreDue = true
+  }
+
+  /** Writes the counts of `#unstored`, until it meets a disk that still fails. */
+  #store(): void {
+    const shards = this.#shards
+    const { ownership } = this.#holder.context
+    this.#isStoreDue = false
+    for (const [key] of this.#unstored) {
+      const id = shardOf(key)
+      const shard = shards.open(id)
+      if (shard === undefined ? ownership.isOwner(id) : shards.failedDiskOf(shard)) return this.#storeLater()
+      const entry = shard && this.#unstoredEntry(key, shard)
+      this.#unstored.set(key, undefined, this.#now)
+      if (shard === undefined || entry === undefined) continue
+      const stamp = shards.nextStamp(shard)
+      const entries = [[key, new Entry(stamp, entry.value, entry.expiresAt)] as const]
+      shards.write(shard, { ...stamp, entries, result: undefined }, undefined, 'lazy')
+    }
+  }
+
   /**
-   * Refuses a write if the disk of this node or of a backup has failed, because the write could not commit.
+   * Refuses a write that could not commit, because the disk of a holder has failed, and no other host can take over.
    * @throws {HearsayError} `ERR_FILE`
    */
-  #assertStorable({ backups }: LocalShard): void {
-    const failed = this.#shards.hasDiskFailed ? this.#holder.context.node : backups.find((link) => link.hasDiskFailed)
+  #assertStorable(shard: LocalShard): void {
+    const failed = this.#shards.failedDiskOf(shard)
     if (failed === undefined) return
-    const problem = `${this.subject} cannot store a write, because the disk of ${failed.name} is full or broken`
+    const problem = `${this.subject} cannot store a write, because the disk of ${failed} is full or broken`
     throw new HearsayError('ERR_FILE', `${problem}: see that node's findings`)
   }
 
@@ -266,7 +318,7 @@ export class MapService {
       if (isEvictable(type)) largest = Math.max(largest, (argument as Uint8Array).length)
       else if (type === OPERATIONS.destroy) this.#shards.eviction.limitTombstones(this.#holder.maxTombstones)
     }
-    const keys = largest < 0 ? [] : crowdedKeys(shard, key, largest)
+    const keys = largest < 0 ? [] : crowdedKeys(shard, key, largest, this.#now)
     if (keys.length > 0) this.#shards.remove(shard, keys)
   }
 

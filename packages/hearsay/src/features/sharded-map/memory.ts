@@ -1,5 +1,6 @@
 import { HearsayError } from 'hearsay-common'
 import { FULL_ADVICE, type Holder } from './holder.ts'
+import { stalenessOf } from './protocol/eviction.ts'
 import type { LocalShard } from './protocol/replicated-shards.ts'
 import { type Entry, MAX_COPIED_BYTES, MAX_SHARD_BYTES, sizeOf, USES, withIndex } from './protocol/shard-copy.ts'
 
@@ -43,11 +44,13 @@ export function checkRoom(
 }
 
 /** Returns the keys to evict so that a shard stays within its size limit when `key` gets a value of `length` bytes. */
-export function crowdedKeys(shard: LocalShard, key: string, length: number): string[] {
+export function crowdedKeys(shard: LocalShard, key: string, length: number, now: number): string[] {
   let bytes = shard.bytes + sizeOf(key, { isTombstone: false, length }) - sizeOf(key, shard.get(key))
   if (bytes <= MAX_SHARD_BYTES) return []
   const keys: string[] = []
-  const entries = [...shard.copy.entries].sort(([, a], [, b]) => a.use - b.use || a.usedAt - b.usedAt)
+  const entries = [...shard.copy.entries].sort(
+    (a, b) => a[1].use - b[1].use || stalenessOf(...b, now) - stalenessOf(...a, now),
+  )
   for (const [other, entry] of entries) {
     if (entry.use === USES.kept || other === key || shard.get(other) !== entry) continue
     if (bytes <= CROWDED_SHARE * MAX_SHARD_BYTES) break

@@ -124,6 +124,7 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
   #left = false
   #onProbedAlone: ((prober: PeerId) => void) | undefined
   #onInvited: ((inviter: PeerId, isAsSeed: boolean) => void) | undefined
+  #onUnexpectedVerdict: ((peer: PeerId) => void) | undefined
   #onUnknownProber: ((prober: PeerId) => void) | undefined
 
   constructor(env: Env, options: SwimOptions, identity: SwimIdentity) {
@@ -367,6 +368,21 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     this.#suspectIfExited(this.#context.table.findPeer(peer), false)
   }
 
+  /** Declares a member dead at once, and tells all members. Call it when the member's process is known to have exited. */
+  declareExit(node: string): void {
+    const { table, areRecordsSigned, node: from } = this.#context
+    const row = table.find(node)
+    if (!table.isLive(row)) return
+    const verdict: Dead = { tag: SWIM_TAGS.dead, incarnation: table.incarnation(row), node, from }
+    this.#rules.onDead(verdict, row)
+    if (!areRecordsSigned) this.#gossip.sendToAll(verdict, MAX_VERDICT_RECIPIENTS)
+  }
+
+  /** Sets a listener for the verdicts of other members for which this node has no evidence of its own. */
+  onUnexpectedVerdict(listener: (peer: PeerId) => void): void {
+    this.#onUnexpectedVerdict = listener
+  }
+
   reportActive(peer: PeerId): void {
     const row = this.#context.table.findPeer(peer)
     if (row !== NO_ROW) this.#notifier.onActive(row)
@@ -567,7 +583,11 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     const { table, selfRow } = this.#context
     const row = table.find(message.node)
     if (row !== selfRow) table.markSeen(message) // accusations against this node always get a reply
-    if (message.tag === SWIM_TAGS.dead) this.#rules.onVerdict(message, row, () => this.#evidence.check(row, true))
+    if (message.tag === SWIM_TAGS.dead)
+      this.#rules.onVerdict(message, row, () => {
+        this.#evidence.check(row, true)
+        this.#onUnexpectedVerdict?.(table.peer(row))
+      })
     else if (table.isLive(row)) this.#rules.onSuspect(message, row)
     else if (row !== NO_ROW) this.#notifier.reportDeath(from, message, row)
     if (row !== NO_ROW && row === selfRow) this.#notifier.reply(from)

@@ -1,5 +1,6 @@
 import { ByteReader, ByteWriter, DecodeError } from 'hearsay-common'
 import { crc32 } from '../../../codec/index.ts'
+import { invariant } from '../../../core/invariant.ts'
 import type { Ballot } from '../../../core/ports.ts'
 import type { RecordStorage, StorageWrite } from '../../../core/record-storage.ts'
 import { History } from './history.ts'
@@ -86,8 +87,10 @@ export interface DiskOwner {
  */
 export class Disk {
   readonly directory: Directory
-  /** Whether the batch that is on its way has failed, and is being retried. */
+  /** Whether the batch that is on its way has failed, and is being retried, or hangs. */
   hasFailed = false
+  /** For how many ticks that batch has been on its way. */
+  waitedTicks = 0
   /**
    * The latest view (numbered member list) that all of its members have recorded. No shard is written until this is
    * set, because each snapshot names its view.
@@ -122,8 +125,14 @@ export class Disk {
     return [...this.#ids, ...this.#adopted.flatMap(({ ids }) => ids)]
   }
 
+  get isWriting(): boolean {
+    return this.#writing !== undefined
+  }
+
   /** Call it when all members have recorded a view. */
   enter(view: Ballot): void {
+    invariant(view.number > (this.view?.number ?? 0), 'the views of a disk follow each other')
+    invariant(this.#unread.size === 0, 'a stored shard is loaded before a snapshot can replace it')
     this.view = view
     this.#schedule(false)
   }
@@ -138,6 +147,7 @@ export class Disk {
    * when the shards' holders have stored the content of those copies.
    */
   release(history: History): void {
+    invariant(this.#unread.size === 0, 'a copy is emptied only after it has been loaded')
     this.#ids = this.#ids.filter((id, i) => i === 0 || history.has(id))
     for (const copy of this.#adopted.splice(0)) this.directory.release(copy)
   }
@@ -208,6 +218,7 @@ export class Disk {
   }
 
   onTick(): void {
+    this.waitedTicks += Number(this.isWriting)
     this.#isUrgent ||= this.#changed.size > 0
   }
 
@@ -249,6 +260,7 @@ export class Disk {
     this.#storage.write(batch, () => {
       this.#writing = undefined
       this.hasFailed = false
+      this.waitedTicks = 0
       for (const onStored of writing.waiting) onStored()
       this.#owner.wake()
     })

@@ -4,6 +4,7 @@ import type { Victim } from './records.ts'
 import { type Entry, sizeOf, USES, withIndex } from './shard-copy.ts'
 import type { Shard, ShardTable } from './shard-table.ts'
 import { SHARD_COUNT } from './shards.ts'
+import { TUNING, type Work } from './work.ts'
 
 /**
  * Entries that no client has read yet may always use this share of `maxBytes`, so that a new entry is not evicted
@@ -15,15 +16,22 @@ const UNUSED_SHARE = 1 / 5
  * that those holders do not evict keys that are in use.
  */
 const NEARLY_FULL = 3 / 4
-/** A search looks at this many entries, and takes the oldest sixteenth of them. */
+/** A search looks at this many entries, and takes the stalest ones until it has a sixteenth of their size. */
 const SAMPLE = { size: 1024, share: 1 / 16 } as const
-/** How long an owner has to evict an entry, before it can be chosen again. */
-const REQUEST_MS = 10_000
+/** Entries up to this size count as equally large, so they are evicted by age alone. */
+const SMALL_BYTES = 512
+/** One step of {@link Eviction.shrink} frees this share of `maxBytes`. */
+const SHRINK_SHARE = 1 / 500
 /** After this node has asked an entry's owner to evict the entry, it does not choose that entry again for this long. */
+const REQUEST_MS = 10_000
+/** The reads of this many keys are reported at the next tick. */
 const MAX_READS = 4096
 
 /** What can be evicted. Tombstones have a limit of their own. */
 type Kind = 'unused' | 'used' | 'tombstone'
+type Candidate = Victim & { readonly usedAt: number; readonly size: number; readonly staleness: number }
+/** Evicts an entry of a shard that this node has. */
+type Evict = (shard: Shard, victim: Victim) => void
 
 /** The services that {@link Eviction} needs from the replication protocol. */
 export interface EvictionOwner {
@@ -49,7 +57,8 @@ export interface EvictionOwner {
  * Keeps the sessions or the cached values on one member within its `maxBytes`, by a segmented LRU (Karedla, Love and
  * Wherry, "Caching Strategies to Improve Disk System Performance", 1994).
  *
- * Entries that no client has read are evicted first, so a crawler or a flood displaces only unread entries. A member
+ * Entries that no client has read are evicted first, so a crawler or a flood displaces only unread entries. Within a
+ * segment, the order is by {@link stalenessOf}. A member
  * chooses victims among all of its copies, including its backups. The owner of each victim removes it with an ordinary
  * write.
  */
@@ -60,8 +69,8 @@ export class Eviction {
   readonly #owner: EvictionOwner
   /** The keys whose reads have not been reported to the other holders yet, each with its shard. */
   readonly #reads = new Map<string, number>()
-  /** The entries to evict next, sorted so that the least recently used one is last. */
-  readonly #candidates: Record<Kind, (Victim & { readonly usedAt: number })[]> = { unused: [], used: [], tombstone: [] }
+  /** The entries to evict next, sorted so that the stalest one is last. */
+  readonly #candidates: Record<Kind, Candidate[]> = { unused: [], used: [], tombstone: [] }
   readonly #requestedAt = new WeakMap<Entry, number>()
   #hasFirstRead = false
   #hand = 0
@@ -98,24 +107,25 @@ export class Eviction {
    * member soon returns.
    */
   makeRoom(): void {
-    const table = this.#table
-    const maxBytes = this.#owner.maxBytes()
-    let { bytes, unusedBytes } = table
-    const target = Math.max(maxBytes, bytes - 2 * table.growth)
-    table.growth = 0
-    while (bytes > target) {
-      const isUnused = unusedBytes > Math.max(UNUSED_SHARE * maxBytes, table.lastGrowth)
-      if (!isUnused && this.#owner.favorsUsed() && bytes - unusedBytes <= maxBytes) return
-      const freed = this.#evictOldest(isUnused ? 'unused' : 'used')
-      if (freed === undefined) return
-      bytes -= freed
-      if (isUnused) unusedBytes -= freed
-    }
+    const { bytes, growth } = this.#table
+    this.#table.growth = 0
+    this.#evictTo(bytes - 2 * growth, this.#request)
+  }
+
+  /** Evicts a few entries if the map is over its limit. Returns whether it has. */
+  shrink(): boolean {
+    return this.#evictTo(this.#table.bytes - SHRINK_SHARE * this.#owner.maxBytes(), this.#request)
+  }
+
+  /** Evicts entries from this node's copies alone, until those need at most `maxBytes`, or none is left to evict. */
+  *shed(maxBytes: number, discard: (shard: Shard, key: string) => void): Work {
+    const evict: Evict = (shard, { key, use }) => (discard(shard, key), this.#count(use))
+    while (this.#table.bytes > maxBytes && this.#evictTo(this.#table.bytes - 1, evict)) yield TUNING.stepCost / 256
   }
 
   /** Makes room for one more tombstone. */
   limitTombstones(max: number): void {
-    for (let i = 0; i < 2 && this.#table.tombstones > max; i++) this.#evictOldest('tombstone')
+    for (let i = 0; i < 2 && this.#table.tombstones > max; i++) this.#evictNext('tombstone', this.#request)
   }
 
   /** Handles a backup's request to evict an entry. Refuses if the backup has missed a write or a read of the entry. */
@@ -128,27 +138,55 @@ export class Eviction {
     else this.#remove(shard, victim)
   }
 
+  /** Evicts down to `targetBytes`, but not below the map's limit. Returns whether it has evicted anything. */
+  #evictTo(targetBytes: number, evict: Evict): boolean {
+    const table = this.#table
+    const maxBytes = this.#owner.maxBytes()
+    let { bytes, unusedBytes } = table
+    const before = bytes
+    while (bytes > Math.max(maxBytes, targetBytes)) {
+      const isUnused = unusedBytes > Math.max(UNUSED_SHARE * maxBytes, table.lastGrowth)
+      if (!isUnused && this.#owner.favorsUsed() && bytes - unusedBytes <= maxBytes) break
+      const freed = this.#evictNext(isUnused ? 'unused' : 'used', evict)
+      if (freed === undefined) break
+      bytes -= freed
+      if (isUnused) unusedBytes -= freed
+    }
+    return bytes < before
+  }
+
   /** Returns the memory that the eviction will free, or undefined if there is nothing to evict. */
-  #evictOldest(kind: Kind): number | undefined {
+  #evictNext(kind: Kind, evict: Evict): number | undefined {
     for (;;) {
       if (this.#candidates[kind].length === 0) this.#search(kind)
       const victim = this.#candidates[kind].pop()
       if (victim === undefined) return undefined
       const { shard: id, key, version, use, usedAt } = victim
-      const shard = this.#owner.open(id)
-      const entry = this.#table.get(id)?.get(key)
-      if (entry?.version !== version || entry.use !== use || entry.usedAt !== usedAt) continue
+      const shard = this.#table.get(id)
+      const entry = shard?.get(key)
+      if (shard === undefined || entry?.version !== version || entry.use !== use || entry.usedAt !== usedAt) continue
       const bytes = sizeOf(key, entry)
-      const freed = withIndex((this.#table.get(id) as Shard).bytes - bytes, bytes)
+      const freed = withIndex(shard.bytes - bytes, bytes)
       this.#requestedAt.set(entry, this.#owner.elapsed())
-      if (shard !== undefined) this.#remove(shard, victim)
-      else this.#owner.ownerOf(id)?.send({ type: 'evict', shard: id, key, version, use })
+      evict(shard, victim)
       return freed
     }
   }
 
+  /** Has the owner of an entry remove it. That may be this node. */
+  readonly #request: Evict = (_, victim) => {
+    const { shard: id, key, version, use } = victim
+    const shard = this.#owner.open(id)
+    if (shard !== undefined) this.#remove(shard, victim)
+    else this.#owner.ownerOf(id)?.send({ type: 'evict', shard: id, key, version, use })
+  }
+
   #remove(shard: Shard, { key, use }: Victim): void {
     this.#owner.remove(shard, [key])
+    this.#count(use)
+  }
+
+  #count(use: number): void {
     if (use === USES.unused) this.counts.unused++
     if (use !== USES.used) return
     this.counts.used++
@@ -160,8 +198,9 @@ export class Eviction {
    * as good as a random one, because a shard's number says nothing about the age of its keys.
    */
   #search(kind: Kind): void {
-    const found: (Victim & { readonly usedAt: number })[] = []
-    const requestedBefore = this.#owner.elapsed() - REQUEST_MS
+    const found: Candidate[] = []
+    const now = this.#owner.elapsed()
+    const requestedBefore = now - REQUEST_MS
     for (let left = SHARD_COUNT; left > 0 && found.length < SAMPLE.size; left--) {
       const shard = this.#table.get((this.#hand = (this.#hand + 1) % SHARD_COUNT))
       if (shard === undefined || !mayHave(shard, kind)) continue
@@ -169,12 +208,33 @@ export class Eviction {
         const { version, use, usedAt, isTombstone } = entry
         const isFree = shard.get(key) === entry && (this.#requestedAt.get(entry) ?? -Infinity) < requestedBefore
         if (isFree && (kind === 'tombstone' ? isTombstone : use === USES[kind]))
-          found.push({ shard: shard.id, key, version, use, usedAt })
+          found.push({
+            shard: shard.id,
+            key,
+            version,
+            use,
+            usedAt,
+            size: weightOf(key, entry),
+            staleness: stalenessOf(key, entry, now),
+          })
       }
     }
-    found.sort((a, b) => b.usedAt - a.usedAt || b.version - a.version)
-    this.#candidates[kind] = found.slice(-Math.ceil(SAMPLE.share * found.length))
+    found.sort((a, b) => b.staleness - a.staleness || a.version - b.version)
+    let room = SAMPLE.share * found.reduce((sum, { size }) => sum + size, 0)
+    this.#candidates[kind] = found.filter(({ size }) => (room -= size) + size > 0).reverse()
   }
+}
+
+/**
+ * Returns an entry's idle time multiplied by its size, as in Size-Adjusted LRU (Aggarwal, Wolf and Yu, "Caching on the
+ * World Wide Web", 1999). A client then displaces no more with a huge session than with a small one.
+ */
+export function stalenessOf(key: string, entry: Entry, now: number): number {
+  return (now - entry.usedAt + 1) * weightOf(key, entry)
+}
+
+function weightOf(key: string, entry: Entry): number {
+  return Math.max(SMALL_BYTES, sizeOf(key, entry))
 }
 
 function mayHave({ copy }: Shard, kind: Kind): boolean {

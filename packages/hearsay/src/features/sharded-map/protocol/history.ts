@@ -1,4 +1,5 @@
 import type { ByteReader, ByteWriter } from 'hearsay-common'
+import { invariant } from '../../../core/invariant.ts'
 import type { Ballot } from '../../../core/ports.ts'
 import type { Stamp } from './shard-copy.ts'
 import { SHARD_COUNT } from './shards.ts'
@@ -120,6 +121,8 @@ export class History {
    * views, except those in `awaited`, whose missing members may still return with writes.
    */
   settle(view: View, awaited: readonly Outage[]): void {
+    invariant(view.number > this.#settled, 'a view settles only after the last settled one')
+    invariant(this.#find(view) !== undefined, 'a view is recorded before it settles')
     const kept = awaited.map((outage) => ({ view: outage.view, uncollected: outage.missing }))
     const earlier = this.#views.filter((past) => past.view.hasDisks && past.view.number < view.number)
     this.#collect(earlier.map((past) => [past.view.digest, past.view.number]))
@@ -193,6 +196,18 @@ export class History {
       uncollected.has(member) &&
       (view.number === this.#settled || (view.number < this.#settled && view.isOnlyOn(id, uncollected)))
     return receivedIn < this.#settled && !this.#views.some(isWanted)
+  }
+
+  checkInvariants(): void {
+    invariant(this.#collected.size <= MAX_COLLECTED, 'a history remembers a bounded number of collected views')
+    for (const past of this.#views) {
+      const { view, uncollected } = past
+      invariant(this.#find(view) === past, 'a history has each view once')
+      invariant(
+        uncollected.size > 0 && [...uncollected].every((id) => view.has(id)),
+        'a view is kept for its own members',
+      )
+    }
   }
 
   write(into: ByteWriter): void {

@@ -93,6 +93,8 @@ export class Link {
   /** Whether the member has reached its limit on memory. */
   isFull = false
   hasDiskFailed = false
+  /** Whether this node has dropped the member's next batch for a lack of memory. All later records wait behind it. */
+  isBlocked = false
   isClosed = false
   readonly #owner: LinkOwner
   #unacknowledged: Batch[] = []
@@ -212,6 +214,8 @@ export class Link {
   onTick(): number {
     const lazyBytes = this.#open?.isLazy === true ? this.#open.records.length : 0
     if (this.#advanceFinal() || this.#isAckOwed || lazyBytes > 0) this.notify()
+    // A member that has given up its keys may never store the writes that have committed without it.
+    while (this.#unstored.first?.writes.every(({ state }) => state !== 'pending') === true) this.#unstored.shift()
     const isWaiting = this.backlog > lazyBytes || (this.#unstored.first?.sequence ?? Infinity) <= this.acknowledged
     this.#stalledTicks = this.remoteId === 0 || isWaiting ? this.#stalledTicks + 1 : 0
     if (this.#stalledTicks % 3 === 2) this.notify(BATCH_KINDS.probe)

@@ -28,7 +28,7 @@ import { TUNING, until, type Work } from './work.ts'
  */
 export type Availability = 'foreign' | 'collected' | 'fetching' | 'unavailable' | 'serving'
 
-/** The services that a {@link Primary} needs from its ring. */
+/** The services that a {@link Primary} needs from its map. */
 export interface PrimaryOwner {
   readonly name: string
   /**
@@ -37,7 +37,7 @@ export interface PrimaryOwner {
    */
   readonly isExclusive: boolean
   random(): number
-  /** Returns the ring's clock, in microseconds. */
+  /** Returns the map's clock, in microseconds. */
   time(): number
   /** Chooses or builds the entry of a key that was changed on both sides of a partition. */
   resolve(dot: Dot, ours: Entry, theirs: Entry): Entry
@@ -166,10 +166,30 @@ export class Primary {
     this.pending.bytes += Math.max(0, growth)
     this.busy.add(shard)
     const record = { type: 'change', shard: id, base, change } as const
-    for (const link of backups) link.send(record, write)
+    for (const link of backups) {
+      const isExcused = this.isExcused(link)
+      awaited -= Number(isExcused)
+      link.send(record, isExcused ? undefined : write)
+    }
     if (!isMark(change)) disk?.onChange(id, mode === 'lazy', record)
     if (disk?.isBehind(id) === true) disk.afterStored(onStored, mode === 'lazy')
     else onStored()
+  }
+
+  /** Returns whether no write waits for a member, because its disk has failed and it holds no shard in this view. */
+  isExcused({ hasDiskFailed, instance }: Link): boolean {
+    return hasDiskFailed && this.view?.placement.candidates.every((holder) => holder.instance !== instance) === true
+  }
+
+  /**
+   * Removes a key from this node's copy alone. The copies then differ as after a partition, so call it only before this
+   * node offers its copies.
+   */
+  discard(shard: Shard, key: string): void {
+    if (shard.state !== 'backup') this.demote(shard)
+    const stamp = { ...this.nextStamp(shard), view: shard.copy.view }
+    this.#table.apply(shard, { ...stamp, entries: [[key, undefined]], result: undefined })
+    this.disk?.onChange(shard.id)
   }
 
   /**
@@ -303,7 +323,8 @@ export class Primary {
       .map(({ link }) => link)
     const missing = backups.filter((link) => !equal.includes(link))
     const onCommit: OnCommit = (isCommitted) => isCommitted && restoring.delete(shard)
-    if (equal === before && missing.length === 0 && backups.length === before.length)
+    const isStuck = shard.hasPending && before.some((link) => this.isExcused(link))
+    if (equal === before && missing.length === 0 && backups.length === before.length && !isStuck)
       return shard.afterPending(onCommit)
     for (const link of missing) {
       link.send({ type: 'copy', shard: id, copy })

@@ -44,7 +44,17 @@ export interface ReplicationBatch {
 }
 
 /** The types of the replication layer's events. */
-export const REPLICATION_EVENTS = ['send-due', 'progress', 'awaiting', 'rejected', 'evicted', 'failed', 'loss'] as const
+export const REPLICATION_EVENTS = [
+  'send-due',
+  'progress',
+  'awaiting',
+  'rejected',
+  'overfull',
+  'evicted',
+  'failover',
+  'failed',
+  'loss',
+] as const
 
 /** The events of the replication layer. */
 export type ReplicationEvent = { readonly ring: string } & ReplicationChange
@@ -54,10 +64,12 @@ type ReplicationChange =
    * - `send-due`: there is work to do. Call `flush()` when the current callback has ended.
    * - `progress`: a shard may have become available, or the view has settled.
    * - `awaiting`: asks whether the members that replication awaits have exited.
-   * - `rejected`: a batch was dropped, because it is malformed or this node has no memory for it.
+   * - `rejected`: a batch was dropped, because it is malformed.
+   * - `overfull`: a batch was dropped, because this node has no memory for it.
+   * - `failover`: this node must give up its keys because of its disk, or may take keys again.
    * - `evicted`: this node has evicted an entry that a client had read.
    */
-  | { readonly type: 'send-due' | 'progress' | 'awaiting' | 'rejected' | 'evicted' }
+  | { readonly type: 'send-due' | 'progress' | 'awaiting' | 'rejected' | 'overfull' | 'evicted' | 'failover' }
   /** A member that has copies of shards has failed, instead of leaving gracefully. */
   | { readonly type: 'failed'; readonly name: string; readonly instance: number }
   /** Some keys were only on these members, which are gone. */

@@ -10,7 +10,7 @@ import type { View, ViewMember } from './view.ts'
 export interface LocalShard extends Pick<Shard, 'id' | 'bytes' | 'get' | 'keys' | 'hasPending' | 'afterPending'> {
   readonly copy: Readonly<Pick<Shard['copy'], 'entries' | 'size' | 'tombstones' | 'nextExpiry'>>
   /** On the owner: the other members that have a copy. */
-  readonly backups: readonly Readonly<Pick<Link, 'name' | 'isFull' | 'hasDiskFailed' | 'backlog' | 'isClosed'>>[]
+  readonly backups: readonly Readonly<Pick<Link, 'name' | 'isFull' | 'backlog' | 'isClosed'>>[]
 }
 
 /**
@@ -42,10 +42,10 @@ export interface ReplicatedShards {
   readonly mayBeSplit: boolean
   /** The ring's clock, in microseconds. */
   readonly time: number
-  /** Whether this node's disk is full or broken. */
-  readonly hasDiskFailed: boolean
   readonly eviction: Pick<Eviction, 'counts' | 'limitTombstones'>
   availabilityOf(id: number): Availability
+  /** Returns the name of a shard's holder whose disk has failed, unless another host is about to take its keys over. */
+  failedDiskOf(shard: LocalShard): string | undefined
   /**
    * Returns whether this node has ever been in a view without a member. That member may come from the other side of a
    * partition, and lack writes that this node has seen. It must merge with this side before it answers this node.

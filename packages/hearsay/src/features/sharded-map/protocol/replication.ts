@@ -4,6 +4,7 @@ import { invariant } from '../../../core/invariant.ts'
 import { candidate, type Placement } from '../../../core/placement.ts'
 import type { Ballot, ShardOwnership, ViewRecord, ViewRegister } from '../../../core/ports.ts'
 import { type Directory, Disk, type StoredCopy } from './disk.ts'
+import { DiskFailover } from './disk-failover.ts'
 import { Eviction, type EvictionOwner } from './eviction.ts'
 import { awaitedIn, History, type Outages } from './history.ts'
 import { Link, type LinkOwner, type Participant, type WriteMode } from './link.ts'
@@ -17,7 +18,7 @@ import {
 } from './protocol.ts'
 import { type LinkRecord, PHASES, type Phase, readRecords } from './records.ts'
 import type { ReplicatedShards } from './replicated-shards.ts'
-import { type Change, Entry, isMark, MAX_TIME_US, type ShardCopy, type Stamp, USES } from './shard-copy.ts'
+import { type Change, Entry, isMark, MAX_TIME_US, type ShardCopy, type Stamp, USES, withIndex } from './shard-copy.ts'
 import { type OnCommit, type Shard, ShardTable } from './shard-table.ts'
 import { type Replica, View, type ViewMember } from './view.ts'
 import { advance, TUNING, until, type Work } from './work.ts'
@@ -29,7 +30,7 @@ export const TOMBSTONE_MS = 3_600_000
  * Most outages are shorter, and an empty shard would log users out and let clients overwrite their keys.
  */
 export const SILENCE_MS = 30_000
-const TIMERS = { tick: 0, step: 1, sweep: 2, reads: 3 } as const
+const TIMERS = { tick: 0, step: 1, sweep: 2, reads: 3, shrink: 4 } as const
 const MINUTE_MS = 60_000
 /**
  * The interval between ticks. Writes that are answered before they are replicated are sent at the next tick, so a
@@ -39,6 +40,13 @@ const TICK_MS = 80
 const SWEEP_MS = 1000
 /** While a map is not nearly full, a read is reported to the key's other holders within this time. */
 const READS_MS = 5000
+/**
+ * A map that a view change has overfilled keeps its entries for `graceMs`, because a missing member often returns after a
+ * reboot. It then shrinks in steps.
+ */
+const SHRINK = { graceMs: 300_000, stepMs: 100 } as const
+/** The shares of `fatalBytes` at which a member starts and stops to evict in the middle of a handover or a load. */
+const SHED = { from: 3 / 4, to: 1 / 2 } as const
 /** The approximate memory of a tombstone, in bytes. */
 const TOMBSTONE_BYTES = 256
 /** A member that has kept this node waiting for this many ticks may be unreachable. */
@@ -76,7 +84,7 @@ export interface ReplicationOwner
   readonly graceMs: number
 }
 
-/** One attempt to move the ring to a new view. Any change of the members abandons it, and starts the next. */
+/** One attempt to move the map to a new view. Any change of the members abandons it, and starts the next. */
 export class ViewChange implements Ballot {
   readonly number: number
   readonly digest: number
@@ -116,6 +124,7 @@ export class Replication implements ReplicatedShards {
   readonly local: ShardTable
   readonly primary: Primary
   readonly eviction: Eviction
+  readonly failover: DiskFailover
   readonly timerKey: number
   awaited: readonly ViewMember[] = []
   readonly #env: Env<ReplicationBatch, ReplicationEvent>
@@ -175,6 +184,11 @@ export class Replication implements ReplicatedShards {
   #reported: ReadonlySet<number> = new Set()
   #tombstonesUntil = 0
   #ticks = 0
+  /** The memory of the copies that this node will drop when the view has settled. */
+  #spareBytes = 0
+  /** The memory that was left after the last shedding. It is high if the entries cannot be evicted. */
+  #bytesAfterShed = 0
+  #mustShed = false
   /** Whether the others count on this node as a holder. */
   #isHolder = false
   #isFull = false
@@ -225,6 +239,11 @@ export class Replication implements ReplicatedShards {
       holdersOf: (id) => this.#linksTo(this.view?.holdersOf(id) ?? []),
       ownerOf: (id) => [...this.#links.values()].find(({ name }) => name === ownership.placement.owner(id)?.name),
       onUsedEvicted: () => this.#emit('evicted'),
+    })
+    this.failover = new DiskFailover({
+      canFailOver: () => this.canFailOver(),
+      hasOtherOwners: () => ownership.members.some(({ candidate: member }) => member.weight > 0),
+      now: () => env.now(),
     })
     this.#linkOwner = {
       elapsed,
@@ -313,6 +332,25 @@ export class Replication implements ReplicatedShards {
   availabilityOf(id: number): Availability {
     if (!this.#ownership.serves(id)) return 'foreign'
     return this.#change.isBlocked ? 'unavailable' : this.primary.availabilityOf(id)
+  }
+
+  /** Returns whether a member that is not on `host` keeps keys, and has a disk that works. */
+  canFailOver(host: string = this.#self.host): boolean {
+    const { self, members } = this.#ownership
+    const canStore = (replica: Replica | undefined): boolean => replica?.hasDisk === true && replica.host !== host
+    if (self.weight > 0 && !this.hasDiskFailed && canStore(this.#self)) return true
+    return members.some(({ peer, candidate: { weight } }) => {
+      const link = this.#links.get(peer)
+      return weight > 0 && link?.hasDiskFailed === false && canStore(link.participant?.replica)
+    })
+  }
+
+  failedDiskOf({ backups }: Shard): string | undefined {
+    if (this.hasDiskFailed && !this.canFailOver()) return this.#ownership.self.name
+    return backups.find(
+      (link) =>
+        link.hasDiskFailed && !this.primary.isExcused(link) && !this.canFailOver(link.participant?.replica.host),
+    )?.name
   }
 
   hasRunWithout(member: string): boolean {
@@ -430,8 +468,8 @@ export class Replication implements ReplicatedShards {
     const instances = new Set(members.map(({ instance }) => instance))
     for (const link of this.#links.values()) {
       const { name, instance } = link
-      if (instances.has(instance)) continue
-      this.#closeLink(link)
+      if (instances.has(instance) && !link.isBlocked) continue
+      this.#closeLink(link) // a blocked link starts again, because the new view may need less memory
       if (this.#ownership.hasFailed(instance))
         this.#env.emit({ type: 'failed', ring: this.#ownership.ring, name, instance })
     }
@@ -520,8 +558,11 @@ export class Replication implements ReplicatedShards {
       if (!(error instanceof DecodeError)) throw error
       return this.#emit('rejected')
     }
+    const fatalBytes = this.#owner.fatalBytes()
     const usedBytes = this.local.bytes + TOMBSTONE_BYTES * this.local.tombstones
-    if (usedBytes > this.#owner.fatalBytes() && records.some(addsEntries)) return this.#emit('rejected')
+    const isOverfull = usedBytes - Math.min(this.#spareBytes, fatalBytes / 4) > fatalBytes
+    if (isNext) link.isBlocked = isOverfull && records.some(addsEntries)
+    if (isNext && link.isBlocked) return this.#emit('overfull')
     this.adoptTime(time)
     this.keepTombstones(Math.min(tombstoneMinutes * MINUTE_MS, TOMBSTONE_MS))
     link.remoteId = header.from
@@ -536,6 +577,7 @@ export class Replication implements ReplicatedShards {
     const hasWrites = records.some(({ type }) => type === 'change')
     if (hasWrites && this.#disk !== undefined) this.#disk.afterStored(() => link.acknowledge(header, true), isLazy)
     else if (isNext) link.acknowledge(header, hasWrites)
+    if (!this.#mustShed && this.#isNearlyFatal) this.#startShedding()
   }
 
   onTimer(kind: number): void {
@@ -543,6 +585,7 @@ export class Replication implements ReplicatedShards {
     if (kind === TIMERS.tick) this.#tick()
     if (kind === TIMERS.reads || this.eviction.isUrgent) this.eviction.sendReads()
     if (kind === TIMERS.sweep) this.#advanceSweep()
+    if (kind === TIMERS.shrink) this.#shrink()
     this.flush()
   }
 
@@ -559,7 +602,10 @@ export class Replication implements ReplicatedShards {
     const wasFull = this.#isFull
     const hadDiskFailed = this.#hadDiskFailed
     this.#hadDiskFailed = this.hasDiskFailed
+    // The owners that are waiting for this node's disk must learn in a new view change that they need not.
+    if (this.hasDiskFailed && !hadDiskFailed && this.#isHolder && this.#ownership.self.weight === 0) this.#restart()
     let isActive = this.#change.phase !== 'settled' || this.awaited.length > 0
+    isActive ||= this.failover.isActive || this.#disk?.isWriting === true
     this.#isFull = this.local.bytes >= this.#owner.maxBytes()
     for (const link of this.#links.values()) {
       if (wasFull !== this.#isFull || hadDiskFailed !== this.#hadDiskFailed) link.notify()
@@ -588,6 +634,7 @@ export class Replication implements ReplicatedShards {
     invariant(this.#placement === this.#ownership.placement, 'the backups follow the current owners')
     const isActive = this.#change.phase !== 'settled' || [...this.#links.values()].some((link) => link.isActive)
     invariant(!isActive || this.#isFlushDue || this.#timers.has(TIMERS.tick), 'a wait for a member has a timer')
+    this.#history.checkInvariants()
     this.primary.checkInvariants()
     this.local.checkInvariants(this.#timers.has(TIMERS.sweep))
   }
@@ -631,7 +678,11 @@ export class Replication implements ReplicatedShards {
     yield* change.finishPhase()
 
     if (this.#owner.register === undefined) outages = change.outages = yield* this.#awaitDisks(change, view, outages)
-    if (disk !== undefined) yield* disk.load(history, (id, copy) => this.#restore(id, copy))
+    for (const cost of disk?.load(history, (id, copy) => this.#restore(id, copy)) ?? []) {
+      yield* this.#shed()
+      yield cost
+    }
+    yield* this.#shed()
     if (view.hasDisks) history.add(view)
     if (disk !== undefined) yield* disk.record(history)
     if (register !== undefined && !(yield* this.#readRegister(change, register))) return
@@ -655,9 +706,9 @@ export class Replication implements ReplicatedShards {
     yield* this.primary.restoreAll(history.cost)
     change.isRestored = true
     this.#emit('progress')
-    // A member that is alone does not wait for a full disk, so that it can still serve reads. If the history could not
-    // be stored, the member must keep the earlier views, because their writes may not be on its disk.
-    const maySettle = disk === undefined || (yield* disk.record(history, this.isAlone))
+    // A member does not wait for a full disk if it is alone, so that it can still serve reads, or if it holds no shard.
+    // If the history could not be stored, it must keep the earlier views, because their writes may not be on its disk.
+    const maySettle = disk === undefined || (yield* disk.record(history, this.isAlone || !isOwner))
     yield* change.finishPhase()
 
     if (maySettle) history.settle(view, awaited)
@@ -671,7 +722,38 @@ export class Replication implements ReplicatedShards {
     this.#settled = change
     for (const name of names) this.#merges.set(name, 'settled')
     this.#isHolder = isOwner
+    this.#spareBytes = this.#bytesAfterShed = 0
+    this.#clearTimer(TIMERS.shrink)
+    if (this.local.bytes > this.#owner.maxBytes()) this.#setTimer(TIMERS.shrink, SHRINK.graceMs)
     this.#emit('progress')
+  }
+
+  /** Evicts a little, unless the evictions could not commit. The next view change then tries again. */
+  #shrink(): void {
+    if (this.#change.phase !== 'settled' || (this.hasDiskFailed && this.#isHolder)) return
+    const isStuck = [...this.#links.values()].some((link) => link.hasDiskFailed && !this.primary.isExcused(link))
+    if (!isStuck && this.eviction.shrink()) this.#setTimer(TIMERS.shrink, SHRINK.stepMs)
+  }
+
+  /** Whether this node must evict at once. With `requireQuorum` it cannot, because its copies must not diverge. */
+  get #isNearlyFatal(): boolean {
+    const fatalBytes = this.#owner.fatalBytes()
+    const limit = Math.max(SHED.from * fatalBytes, this.#bytesAfterShed + fatalBytes / 8)
+    return this.local.bytes > limit && this.#owner.register === undefined
+  }
+
+  /** Interrupts a handover that does not fit. The next view change first makes room, and then continues it. */
+  #startShedding(): void {
+    this.#mustShed = true
+    for (const link of [...this.#links.values()]) this.#replaceLink(link)
+  }
+
+  /** Evicts without asking the other holders, whose replies may be queued behind the copies that do not fit. */
+  *#shed(): Work {
+    if (!(this.#mustShed ||= this.#isNearlyFatal)) return
+    yield* this.eviction.shed(SHED.to * this.#owner.fatalBytes(), (shard, key) => this.primary.discard(shard, key))
+    this.#bytesAfterShed = this.local.bytes
+    this.#mustShed = false
   }
 
   /**
@@ -828,7 +910,9 @@ export class Replication implements ReplicatedShards {
     const { cost } = this.#history
     const self = this.#self.id
     const links = new Map(participants.map(({ link }) => [link.instance, link]))
+    this.#spareBytes = 0
     for (const shard of local) {
+      if (!view.holdersOf(shard.id).some(({ id }) => id === self)) this.#spareBytes += withIndex(0, shard.copy.bytes)
       const owner = links.get(view.placement.owner(shard.id)?.instance ?? -1)
       const isOutdated =
         this.#owner.register !== undefined &&
@@ -967,6 +1051,7 @@ export class Replication implements ReplicatedShards {
     for (const link of this.#links.values())
       if (link.onTick() >= STALLED_TICKS) this.#ownership.checkConnection(link.peer)
     this.#disk?.onTick()
+    if (this.#disk !== undefined && this.failover.onTick(this.#disk)) this.#emit('failover')
     const overdue = [...this.#deadlines].flatMap(([id, deadline]) => (deadline <= this.#env.now() ? id : []))
     if (overdue.length > 0 && this.#change.phase === 'settled') this.#giveUp(overdue)
     if (++this.#ticks % 10 !== 0) return
@@ -1030,7 +1115,13 @@ export class Replication implements ReplicatedShards {
     if (!this.#timers.has(kind)) this.#timers.set(kind, this.#env.setTimer(delayMs, kind, this.timerKey))
   }
 
-  #emit(type: 'send-due' | 'progress' | 'awaiting' | 'rejected' | 'evicted'): void {
+  #clearTimer(kind: number): void {
+    const timer = this.#timers.get(kind)
+    if (timer !== undefined) this.#env.clearTimer(timer)
+    this.#timers.delete(kind)
+  }
+
+  #emit(type: Exclude<ReplicationEvent['type'], 'failed' | 'loss'>): void {
     this.#env.emit({ type, ring: this.#ownership.ring })
   }
 }

@@ -1,0 +1,52 @@
+import type { Disk } from './disk.ts'
+
+/** How many ticks a batch may take before the disk counts as sick: about 1 s if it has failed, and 5 s if it hangs. */
+const PATIENCE = { failed: 12, hung: 62 } as const
+/**
+ * For how many ticks a disk must work again before its member takes keys: 5 s at first, and up to 10 minutes if it keeps
+ * failing. A disk that is nearly full would otherwise move the keys back and forth.
+ */
+const BACKOFF = { min: 62, max: 7500 } as const
+
+/** What a {@link DiskFailover} knows of the other members. */
+export interface FailoverOwner {
+  /** Returns whether a member on another host keeps keys, and has a disk that works. */
+  canFailOver(): boolean
+  /** Returns whether any other member keeps keys. */
+  hasOtherOwners(): boolean
+  now(): number
+}
+
+/**
+ * Decides when a member gives up its keys because its disk is sick, and when it takes keys again. Kafka does the same
+ * with a failed log directory. It counts ticks, so a pause of the process does not look like a hung disk.
+ */
+export class DiskFailover {
+  /** Whether this member must have a weight of 0. */
+  isActive = false
+  readonly #owner: FailoverOwner
+  #backoff = 0
+  #ticksLeft = 0
+  #endedAt = Number.NEGATIVE_INFINITY
+
+  constructor(owner: FailoverOwner) {
+    this.#owner = owner
+  }
+
+  /** Returns whether {@link isActive} has changed. */
+  onTick(disk: Disk): boolean {
+    const { isActive } = this
+    const owner = this.#owner
+    if (disk.waitedTicks >= PATIENCE.hung && owner.canFailOver()) disk.hasFailed = true
+    if (!isActive && disk.hasFailed && disk.waitedTicks >= PATIENCE.failed && owner.canFailOver()) {
+      const isRelapse = owner.now() - this.#endedAt < 600_000
+      this.#backoff = isRelapse ? Math.min(2 * this.#backoff, BACKOFF.max) : BACKOFF.min
+      this.isActive = true
+    }
+    this.#ticksLeft = disk.hasFailed ? this.#backoff : this.#ticksLeft - 1
+    if (isActive && this.#ticksLeft <= 0) this.#endedAt = owner.now()
+    // The last member keeps the keys even with a failed disk, because it can still serve reads and counts.
+    this.isActive &&= this.#ticksLeft > 0 && owner.hasOtherOwners()
+    return this.isActive !== isActive
+  }
+}

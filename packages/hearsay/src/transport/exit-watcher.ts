@@ -1,0 +1,173 @@
+import { SocketBudget, type SocketLimits, UNAUTHENTICATED_LIMITS } from 'hearsay-common/io'
+import type { PeerId } from '../core/env.ts'
+import type { Socket, SocketListener } from '../host/network.ts'
+import { reportEviction, type TransportContext } from './context.ts'
+
+/** The only byte that the dialer of a watch sends (`w`). The acceptor sends it back when it has left gracefully. */
+export const WATCH_MARKER = 0x77
+/** The most members that a node watches. It learns of the others' exits from their watchers. */
+const MAX_WATCHES = 128
+const LIMITS: SocketLimits = { ...UNAUTHENTICATED_LIMITS, name: 'idle connections', maxSockets: 1024 }
+/** A connection is replaced after this time, before a NAT gateway or a firewall forgets it. */
+const RENEW_MS = 120_000
+/** The acceptor closes a connection after this time, because its dialer may have lost power. */
+const MAX_AGE_MS = 3 * RENEW_MS
+/** The delay before the next dial, after one has failed or a proxy has closed several connections at once. */
+const RETRY_MS = 2000
+const MAX_QUICK_CLOSES = 3
+/** A check sends this many pings. After each, it waits for two round trips, but at least `minMs`. */
+const CHECK = { pings: 3, minMs: 15, maxMs: 500 } as const
+
+/** A watched member. */
+export interface Watched {
+  /** Sends the member a ping by datagram. */
+  ping(onAck: () => void): void
+  onExit(): void
+}
+
+class Watch {
+  /** The connection that is open. */
+  socket: Socket | undefined
+  dial: Socket | undefined
+  openedAt = 0
+  /** The shortest time that a dial has taken. */
+  rttMs: number | undefined
+  quickCloses = 0
+  cancelDial: (() => void) | undefined
+  cancelCheck: (() => void) | undefined
+  readonly peer: PeerId
+  readonly member: Watched
+
+  constructor(peer: PeerId, member: Watched) {
+    this.peer = peer
+    this.member = member
+  }
+}
+
+/**
+ * Notices within milliseconds that a member's process has exited, like JGroups' `FD_SOCK`. See docs/decisions/0005.
+ *
+ * It keeps an idle connection to the member, which the member's kernel closes when the process exits. A firewall cannot
+ * reject that connection, because it carries no packet. A proxy can close it, so the member must then also fail to accept
+ * a new connection, and to answer pings.
+ */
+export class ExitWatcher {
+  readonly #context: TransportContext
+  readonly #watches = new Map<PeerId, Watch>()
+  readonly #inbound = new Set<Socket>()
+  readonly #budget: SocketBudget
+
+  constructor(context: TransportContext) {
+    const { host } = context
+    this.#context = context
+    this.#budget = new SocketBudget(LIMITS, () => host.now(), host.network.maxSocketsPerGroup)
+  }
+
+  watch(peer: PeerId, member: Watched): void {
+    if (this.#watches.has(peer) || this.#watches.size >= MAX_WATCHES) return
+    const watch = new Watch(peer, member)
+    this.#watches.set(peer, watch)
+    this.#dial(watch)
+  }
+
+  unwatch(peer: PeerId): void {
+    const watch = this.#watches.get(peer)
+    if (watch === undefined) return
+    this.#watches.delete(peer)
+    watch.cancelDial?.()
+    watch.cancelCheck?.()
+    const sockets = [watch.socket, watch.dial]
+    watch.socket = watch.dial = undefined
+    for (const socket of sockets) socket?.destroy()
+  }
+
+  /** Handles another member's verdict. It stands in for the first sign if the process ended before this node reached it. */
+  onVerdict(peer: PeerId): void {
+    const watch = this.#watches.get(peer)
+    if (watch !== undefined && watch.socket === undefined) this.#check(watch)
+  }
+
+  /** Keeps an inbound connection open. It costs no memory, and says nothing about the cluster, so it needs no key. */
+  accept(socket: Socket, remoteHost: string): SocketListener {
+    const destroy = (): void => socket.destroy()
+    const cancel = this.#context.host.schedule(MAX_AGE_MS, destroy)
+    const slot = this.#budget.add(
+      remoteHost,
+      (reason) => (reportEviction(this.#context, remoteHost, reason), destroy()),
+    )
+    const onClose = (): void => {
+      cancel()
+      this.#budget.release(slot)
+      this.#inbound.delete(socket)
+    }
+    this.#inbound.add(socket)
+    return { onConnect() {}, onDrain() {}, onData: destroy, onEnd: destroy, onClose }
+  }
+
+  /** @param hasLeft - Whether to tell the watchers that this is no failure. They may not have heard of the leave yet. */
+  close(hasLeft: boolean): void {
+    for (const peer of this.#watches.keys()) this.unwatch(peer)
+    for (const socket of hasLeft ? this.#inbound : []) socket.write(Uint8Array.of(WATCH_MARKER))
+  }
+
+  #dial(watch: Watch): void {
+    const { host } = this.#context
+    const startedAt = host.now()
+    const previous = watch.dial
+    const onClose = (): void => {
+      if (socket === watch.dial) this.#dialLater(watch, RETRY_MS)
+      else if (socket === watch.socket) this.#onClosed(watch)
+    }
+    const socket: Socket = host.network.connect(watch.peer, {
+      onConnect: () => {
+        if (socket !== watch.dial) return
+        const old = watch.socket
+        watch.socket = socket
+        watch.dial = undefined
+        watch.openedAt = host.now()
+        watch.rttMs = Math.min(watch.rttMs ?? Infinity, watch.openedAt - startedAt)
+        watch.cancelCheck?.()
+        socket.write(Uint8Array.of(WATCH_MARKER))
+        old?.destroy()
+        this.#dialLater(watch, RENEW_MS)
+      },
+      onDrain() {},
+      onData: () => socket === watch.socket && this.unwatch(watch.peer),
+      onEnd: () => socket.destroy(),
+      onClose,
+    })
+    watch.dial = socket
+    previous?.destroy()
+  }
+
+  #dialLater(watch: Watch, delayMs: number): void {
+    watch.cancelDial?.()
+    watch.cancelDial = this.#context.host.schedule(delayMs, () => this.#dial(watch))
+  }
+
+  /** An exiting process can still accept a connection just after it has closed one, so a few quick closes are normal. */
+  #onClosed(watch: Watch): void {
+    watch.socket = undefined
+    watch.quickCloses = this.#context.host.now() - watch.openedAt < RETRY_MS ? watch.quickCloses + 1 : 0
+    if (watch.quickCloses > MAX_QUICK_CLOSES) this.#dialLater(watch, RETRY_MS)
+    else this.#check(watch)
+  }
+
+  /** Reports an exit, unless the member accepts a connection or answers a ping. Only its kernel has to do the first. */
+  #check(watch: Watch): void {
+    const { host } = this.#context
+    const waitMs = Math.min(Math.max(CHECK.minMs, 2 * (watch.rttMs ?? CHECK.minMs)), CHECK.maxMs)
+    let isOver = false
+    const end = (): void => void (isOver = true)
+    const step = (left: number): void => {
+      if (isOver) return
+      if (left === 0) return watch.member.onExit()
+      watch.member.ping(end)
+      host.schedule(waitMs, () => step(left - 1))
+    }
+    watch.cancelCheck?.()
+    watch.cancelCheck = end
+    this.#dial(watch)
+    host.defer(() => step(CHECK.pings))
+  }
+}
