@@ -113,6 +113,7 @@ export async function runDisks(
   }
   let stopLoad = (): void => {}
   let stops = 0
+  let hasSickDisk = false
   /** Only the code that advances the time can skip some. */
   let skipMs = 0
   let afterSkip = (): void => {}
@@ -125,7 +126,10 @@ export async function runDisks(
     const join = layout.length === 1 ? [] : workers.map((other) => other.name)
     const options = { name, join, zone: `h${host}`, dataDir: '/data', disk: disks[host], clockOffsetMs: offsets[host] }
     const node = (worker.node = await (worker.node ? net.restart(worker.node, options) : net.createNode(options)))
-    node.on('warning', ({ code, message }) => /INTERNAL|FILE/.test(code) && problems.push(message))
+    node.on(
+      'warning',
+      ({ code, message }) => (hasSickDisk ? /INTERNAL/ : /INTERNAL|FILE/).test(code) && problems.push(message),
+    )
     return node
   }
   const open = (worker: Worker): void => {
@@ -270,6 +274,26 @@ export async function runDisks(
       }, 'partition')
     },
   }
+  /** Fills or breaks one host's disk. Its workers restart meanwhile, and any worker may stop as the disk recovers. */
+  const sickDisk = async (): Promise<void> => {
+    const { host } = pick(workers, random)
+    const waitMs = (): number => randomInt(random, pick([200, 1500, 1500, 12_000], random))
+    hasSickDisk = true
+    await anyMoment()
+    const repair = disks[host]?.[pick(['fill', 'fail'] as const, random)]()
+    for (let left = randomInt(random, 3); left > 0; left--) {
+      await net.sleep(waitMs())
+      await startAll(await stop(someOf(running().filter((worker) => worker.host === host))))
+    }
+    await net.sleep(waitMs())
+    const stopped = randomInt(random, 2) === 0 ? someOf(running()) : []
+    for (const worker of stopped) kill(worker)
+    repair?.()
+    await startAll(stopped)
+    await recover()
+    const isSick = ({ node }: Worker): boolean => node?.findings().some(({ code }) => /FILE|DISK/.test(code)) === true
+    for (const endAt = net.now + RECOVERY_MS; running().some(isSick) && net.now < endAt; ) await net.sleep(SECOND)
+  }
   const played: string[] = []
   const play = async (): Promise<void> => {
     await disturb(() => startAll(workers, 1))
@@ -278,6 +302,11 @@ export async function runDisks(
       played.push(pick(Object.keys(rounds).slice(0, layout.length === 1 ? 5 : undefined), random))
       await net.sleep(500)
       await rounds[played.at(-1) as string]?.()
+    }
+    if (layout.length > 1) {
+      played.push('sick disk')
+      await disturb(sickDisk)
+      await disturb(async () => startAll(await stop(running())))
     }
     stopLoad()
     await net.sleep(SECOND)

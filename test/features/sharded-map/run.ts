@@ -13,11 +13,20 @@ import { runDisks } from './disks.ts'
 import { type Fault, MapHistory, type MapSetup } from './history.ts'
 import { instrumented } from './instruments.ts'
 import { runPartitions } from './partitions.ts'
+import { runScaleDown } from './scale-downs.ts'
 import { mapPlugins, MapWorkload } from './workload.ts'
 
 /** The result of a run. */
 export interface Outcome extends RunOutcome {
-  readonly world: 'whole-node' | 'deployments' | 'kills' | 'partitions' | 'tie-breaker' | 'one host' | 'hosts'
+  readonly world:
+    | 'whole-node'
+    | 'deployments'
+    | 'kills'
+    | 'partitions'
+    | 'tie-breaker'
+    | 'one host'
+    | 'hosts'
+    | 'scale-downs'
   readonly setup: MapSetup
   readonly operations: number
   /** The states and transitions of the protocol that the run has reached. */
@@ -40,9 +49,14 @@ const BECOMES_READY: Checker = {
 /** Runs one seed in its world. The even seeds have data directories. The same seed always gives the same outcome. */
 export async function runSeed(seed: number): Promise<Outcome> {
   const [outcome, states] = await instrumented(Math.ceil(seed / 2), () =>
-    seed % 2 === 0 ? runWithDisks(seed / 2) : runWorld((seed + 1) / 2),
+    seed % 2 === 0 ? runWithDisks(seed / 2) : seed % 40 === 39 ? runFull((seed + 1) / 40) : runWorld((seed + 1) / 2),
   )
   return { ...outcome, states }
+}
+
+async function runFull(seed: number): Promise<Omit<Outcome, 'states'>> {
+  const [outcome, operations] = await runScaleDown(seed)
+  return { ...outcome, world: 'scale-downs', setup: { backups: 1, requireQuorum: false }, operations }
 }
 
 async function runWithDisks(seed: number): Promise<Omit<Outcome, 'states'>> {

@@ -3,9 +3,10 @@ import { randomInt } from 'hearsay-common'
 import { RateLimitStore } from '../../../packages/hearsay/src/adapters/express-rate-limit/index.ts'
 import { SessionStore } from '../../../packages/hearsay/src/adapters/express-session/index.ts'
 import type { HearsayNode } from '../../../packages/hearsay/src/index.ts'
-import { type RingStats, type ShardedMap, shardedMap } from '../../../packages/hearsay/src/plugins.ts'
+import { type ShardedMap, shardedMap } from '../../../packages/hearsay/src/plugins.ts'
 import { MemoryDisk, virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
 import { slowStorage } from '../../features/sharded-map/disks.ts'
+import { statsOf } from '../../features/sharded-map/scale-downs.ts'
 import type { RunOutcome } from '../../support/seed.ts'
 import { pick, randomStream, SECOND } from '../whole-node/plan.ts'
 
@@ -13,7 +14,8 @@ import { pick, randomStream, SECOND } from '../whole-node/plan.ts'
 export const BOUNDS_MS = {
   'crash loop': 3000,
   'crash loop on the same host': 3000,
-  'crash loop in containers': 10_000,
+  'crash loop in containers': 3000,
+  'crash loop without a trace': 20_000,
   'full disk': 3000,
   'hung disk': 8000,
   'slow disk': 3000,
@@ -115,19 +117,20 @@ export async function runSickness(seed: number): Promise<Outcome> {
   const endAt = net.now + SICK_MS
   const exit = ({ node }: Worker): void => {
     net.crash(node)
-    if (sickness !== 'crash loop in containers') return
+    if (sickness === 'crash loop without a trace') net.drop('tcp', [node]) // not even its connections close
+    if (sickness !== 'crash loop in containers' && sickness !== 'crash loop without a trace') return
     for (const protocol of ['udp', 'tcp'] as const) net.drop(protocol, undefined, [node])
   }
   /** The old release leaves or is killed while the new one is already crashing. */
   const crashLoop = async (): Promise<unknown> => {
     const loops = 1 + randomInt(random, 4)
-    const lifeMs = pick([20, 200, 200, 'ready'] as const, random)
+    const lifeMs = pick([sickness === 'crash loop without a trace' ? 100 : 20, 200, 200, 'ready'] as const, random)
     const isKilled = randomInt(random, 2) === 0
     details.push(`${loops} workers that live until ${lifeMs}`)
     const loop = async (): Promise<void> => {
       for (await net.sleep(randomInt(random, SECOND)); net.now < endAt; await net.sleep(about(SECOND))) {
         const worker = await start(sick)
-        if (lifeMs === 'ready') await ready(worker)
+        if (lifeMs === 'ready') await ready(worker).catch(() => {})
         await net.sleep(about(lifeMs === 'ready' ? 100 : lifeMs))
         exit(worker)
       }
@@ -155,6 +158,7 @@ export async function runSickness(seed: number): Promise<Outcome> {
     'crash loop': crashLoop,
     'crash loop on the same host': crashLoop,
     'crash loop in containers': crashLoop,
+    'crash loop without a trace': crashLoop,
     async 'full disk'() {
       const repair = disks[sick]?.[pick(['fill', 'fill', 'fail'] as const, random)]()
       await net.sleep(15 * SECOND)
@@ -198,7 +202,7 @@ export async function runSickness(seed: number): Promise<Outcome> {
     stopTraffic()
     await Promise.all(requests)
     for (const { node } of victims)
-      if ((node.stats() as unknown as { rings: RingStats[] }).rings[0]?.weight !== 1) problems.push(`${node.name} has not taken keys again`)
+      if (statsOf(node).weight !== 1) problems.push(`${node.name} has not taken keys again`)
     const workers = [...healthy, ...victims]
     await Promise.all([...expected].map(([id, isLive]) => assertSession(pick(workers, random), id, isLive)))
   }

@@ -3,11 +3,11 @@ import type { Check } from '../check.ts'
 import { seedCheck } from '../seed-check.ts'
 
 // regression: crash-looping-release-stalls-the-healthy-server
-/** Makes one server sick in eight ways, in virtual time, and watches the requests of the others. */
+/** Makes one server sick in nine ways, in virtual time, and watches the requests of the others. */
 export const check: Check = seedCheck({
   name: 'isolation',
   title: 'beside a sick server, no request of a healthy server fails or waits long, and no session is lost',
-  seeds: { small: 8, full: 80 },
+  seeds: { small: 9, full: 90 },
   runSeed: runSickness,
   worker: 'test/simulation/deployments/isolation-worker.js',
   summarize(report, outcomes) {

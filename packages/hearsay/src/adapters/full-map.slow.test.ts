@@ -2,12 +2,15 @@
 import session from 'express-session'
 import { describe, expect, it, vi } from 'vitest'
 import { KEYS, type MapCluster, type Member, start } from '../../../../test/features/sharded-map/cluster.ts'
+import { runScaleDown, smallHeap } from '../../../../test/features/sharded-map/scale-downs.ts'
 import { shardOf } from '../features/sharded-map/protocol/shards.ts'
 import { ShardCopy } from '../features/sharded-map/protocol/shard-copy.ts'
 import { SessionStore } from './express-session/index.ts'
 import { KeyvStore } from './keyv/index.ts'
 
 const MAX_BYTES = 1_000_000
+/** After this time, a small session is staler than the large ones of a flood. */
+const IDLE_MS = 50_000
 const range = (count: number): number[] => [...Array(count).keys()]
 const sessionOf = (bytes = 0) => ({ cookie: { originalMaxAge: 3_600_000 }, returnTo: 'x'.repeat(bytes) })
 const statsOf = ({ node }: Member) => (node.stats() as unknown as { rings: [Record<string, number>] }).rings[0]
@@ -95,7 +98,9 @@ describe.each([1, 2, 3])('a full map of sessions on %i servers', (size) => {
     const { net, members } = site.cluster
     const [active, idle] = [KEYS.slice(0, 20), KEYS.slice(20)]
     await site.logIn(KEYS)
-    for (let round = 0; round < 20; round++) {
+    await net.fastForward(IDLE_MS)
+    await site.missing(active)
+    for (let round = 0; round < 30; round++) {
       await net.settle(site.next.set(`user-${round}`, sessionOf()))
       await site.flood(8, true)
       expect(await site.missing([`user-${round}`])).toEqual([])
@@ -119,6 +124,7 @@ describe.each([1, 2, 3])('a full map of sessions on %i servers', (size) => {
     const load = async (id: string) => store.createSession({} as never, (await store.get(id)) as session.SessionData)
     const [out, evicted] = await net.settle(Promise.all([load('out'), load('evicted')]))
     await net.settle(site.next.destroy('out'))
+    await net.fastForward(IDLE_MS)
     await site.flood(400, true)
     await net.settle(store.set('out', sessionOf()))
     for (const [id, running] of Object.entries({ out, evicted }))
@@ -127,7 +133,49 @@ describe.each([1, 2, 3])('a full map of sessions on %i servers', (size) => {
   })
 })
 
+// regression: scaling-down-a-full-cache-stops-all-writes
+it.for([1, 2, 3, 4])('takes a full map from ten members to a few and back, with seed %i', async (seed) => {
+  expect((await runScaleDown(seed))[0].failure).toBeUndefined()
+})
+
+it('reports a map that does not fit after a scale-down, and recovers when members are added', async () => {
+  const { net, members, add } = await start(16, {}, 1, { latency: 0.5, plugins: [smallHeap(1_000_000)] })
+  const [{ map }] = members
+  const keys = range(300).map(String)
+  await net.settle(Promise.all(keys.map((key) => map.set(key, 'x'.repeat(2500)))))
+  const leaving = Promise.all(members.slice(2).map(({ node }) => node.leave({ timeoutMs: 60_000 })))
+  await net.until(() => members.slice(0, 2).some(isReported))
+  await net.advance(5000)
+  for (let i = 0; i < 14; i++) await add()
+  expect((await net.settle(leaving)).flatMap(({ unconfirmed }) => unconfirmed)).toEqual([])
+  expect(await net.settle(Promise.all(keys.map((key) => map.delete(key))))).not.toContain(false)
+})
+
 describe('a full map of sessions', () => {
+  // regression: one-client-within-the-rate-limit-logs-everyone-out
+  it('evicts huge sessions before small ones that have been idle for longer', async () => {
+    const site = await openSite(2)
+    await site.logIn(KEYS)
+    for (let i = 0; i < 150; i++) {
+      await site.logIn([`huge-${i}`], 32_000)
+      await site.cluster.net.advance(1000)
+    }
+    expect([await site.missing(KEYS), await site.missing(['huge-0', 'huge-149'])]).toEqual([[], ['huge-0']])
+  })
+
+  // regression: redirect-overtakes-the-session-save
+  it('lets no save wait for the write that records the first use', async () => {
+    const { net, members } = await start(2, {}, 1, { latency: 10, jitterMs: 0 })
+    const [store, other] = members.map(({ map }) => new SessionStore(map)) as [SessionStore, SessionStore]
+    for (const id of KEYS.slice(0, 8)) {
+      await net.settle(store.set(id, sessionOf()))
+      await net.settle(store.get(id))
+      void store.set(id, { ...sessionOf(), user: id })
+      await net.advance(11) // one hop
+      expect(await net.settle(other.get(id))).toMatchObject({ user: id })
+    }
+  })
+
   it('counts a session as used if it has replaced one whose cookie had come back', async () => {
     const site = await openSite(1)
     const { net } = site.cluster
@@ -145,6 +193,7 @@ describe('a full map of sessions', () => {
     }
     await net.settle(Promise.all([store.set('express', request.session), store.set('fastify', ofFastify)]))
     await net.settle(store.set('first visit', sessionOf()).then(() => store.all()))
+    await net.fastForward(IDLE_MS)
     await site.flood(400)
     expect(await site.missing(['express', 'fastify', 'first visit'])).toEqual(['first visit'])
   })
@@ -159,6 +208,7 @@ describe('a full map of sessions', () => {
     await net.settle(store.destroy('old')).then(load)
     Reflect.get(store, 'generate')({ sessionID: 'old', sessionStore: store, headers: {} })
     await net.settle(store.set('new', sessionOf()))
+    await net.fastForward(IDLE_MS)
     await site.flood(400)
     expect(await site.missing(['new'])).toEqual(['new'])
   })

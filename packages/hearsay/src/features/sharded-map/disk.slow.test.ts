@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import { KEYS, type Member, start } from '../../../../../test/features/sharded-map/cluster.ts'
+import { statsOf } from '../../../../../test/features/sharded-map/scale-downs.ts'
 import { bySize } from '../../../../../test/support/size.ts'
+import { RateLimitStore } from '../../adapters/express-rate-limit/index.ts'
 import { SessionStore } from '../../adapters/express-session/index.ts'
 import { KeyvStore } from '../../adapters/keyv/index.ts'
 import { type ShardedMapOptions, shardedMap } from '../../plugins.ts'
@@ -382,14 +384,15 @@ describe('a disk', () => {
     [1, 'fail', 'ERR_FILE'],
     [2, 'fill', 'ERR_DISK_FULL'],
   ] as const)(
-    'of one of %i server(s) can %s: reads go on, writes fail, and the map recovers',
+    'of each of %i server(s) can %s: reads go on, writes fail, and the map recovers',
     async ([size, fault, code]) => {
       const servers = await filled(size)
       const { net } = servers
       const { map } = servers.at(0)
       const store = new SessionStore(servers.at(0).node.shardedMap('sessions'))
       await net.settle(store.set('id', { user: 'asha' }))
-      const repair = servers.disk(size - 1)[fault]()
+      const all = [...Array(size).keys()]
+      const repairs = all.map((index) => servers.disk(index)[fault]())
       expect(await servers.codeOf(map.set('new', 'x'.repeat(1000), { timeoutMs: 1000 }))).toBe('ERR_TIMEOUT')
       expect(await servers.codeOf(map.delete('key-0'))).toBe('ERR_FILE')
       expect(await servers.keys(servers.at(0))).toEqual(KEYS)
@@ -399,15 +402,74 @@ describe('a disk', () => {
         code,
         message: expect.stringContaining('/data/maps'),
       })
-      repair()
-      await net.until(() => codesOf(servers.at(size - 1)).length === 0)
+      for (const repair of repairs) repair()
+      await net.until(() => all.every((index) => codesOf(servers.at(index)).length === 0))
       await net.advance(100)
       await net.settle(map.delete('key-0'))
-      const all = [...Array(size).keys()]
       servers.kill(all)
       expect(await servers.keys(await servers.start(all))).toEqual(KEYS.slice(1))
     },
   )
+
+  it.for([0, 1])('that is full hands its keys to a server that starts later, with %i backup(s)', async (backups) => {
+    const servers = new Servers(1)
+    const { net } = servers
+    const sick = await servers.launch(0, {}, { backups })
+    await servers.write(sick)
+    servers.disk(0).fill()
+    await servers.codeOf(sick.map.set('new', 'x'.repeat(1000), { timeoutMs: 1000 }))
+    await net.settle((await servers.launch(1, {}, { backups })).map.ready())
+    await net.settle(sick.map.delete('key-0'))
+    expect([statsOf(sick.node).weight, new Set(codesOf(sick))]).toEqual([0, new Set(['ERR_DISK_FULL', 'ERR_FILE'])])
+    servers.kill([0, 1])
+    expect(await servers.keys(await servers.start([0, 1]))).toEqual(KEYS.slice(1))
+  })
+
+  it('that keeps filling up takes keys ever less often', async () => {
+    const servers = await filled(2)
+    const { net } = servers
+    const { node, map } = servers.at(1)
+    const waitsMs: number[] = []
+    for (let round = 0; round < 4; round++) {
+      const repair = servers.disk(1).fill()
+      await net.settle(map.set(`new ${round}`, 'x'.repeat(1000)))
+      repair()
+      const since = net.now
+      await net.until(() => statsOf(node).weight > 0, 120_000, 100)
+      waitsMs.push(net.now - since)
+      await net.settle(map.ready())
+    }
+    expect(waitsMs[3]).toBeGreaterThan(4 * (waitsMs[0] as number))
+  })
+
+  // regression: full-disk-resets-the-login-limit
+  it.for([1, 3])('that is full lets %i worker(s) count exactly, and stores the counts later', async (size) => {
+    const servers = new Servers('one host')
+    const { net } = servers
+    const all = [...Array(size).keys()]
+    const open = async (): Promise<RateLimitStore[]> => {
+      for (const index of all) await servers.launch(index, {}, { maxBytes: 1_000_000 })
+      await net.settle(Promise.all(all.map((index) => servers.at(index).map.ready())))
+      const stores = all.map((index) => new RateLimitStore(servers.at(index).map))
+      for (const store of stores) store.init({ windowMs: HOUR_MS } as never)
+      return stores
+    }
+    let stores = await open()
+    const hit = async (i: number, key: string): Promise<number | undefined> =>
+      (await stores[i % size]?.increment(key))?.totalHits
+    const repair = servers.disk(0).fill()
+    for (let round = 1; round <= 20; round++) {
+      const startedAt = net.now
+      await net.settle(Promise.all(KEYS.map((key, i) => hit(i, key))))
+      expect([await net.settle(hit(round, 'guesser')), net.now - startedAt < 100]).toEqual([round, true])
+      await net.advance(20_000)
+    }
+    repair()
+    await net.advance(10_000)
+    servers.kill(all)
+    stores = await open()
+    expect(await net.settle(hit(0, 'guesser'))).toBe(21)
+  })
 
   it('that is full lets a single server start, and serve reads', async () => {
     const servers = await filled('one host')

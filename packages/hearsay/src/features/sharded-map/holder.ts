@@ -93,6 +93,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     const { layer, register, backups, maxBytes, fatalBytes, storage } = options
     this.options = options
     this.#openedAt = host.elapsed()
+    if (register === undefined) ownership.waitForPeers() // with a quorum, a new member waits for its vote instead
     this.shards = this.#replication = layer.open(ownership, {
       instance: Number.parseInt(node.instance, 16),
       host: node.member(node.name)?.host ?? '',

@@ -78,6 +78,8 @@ class Peer {
    * has a quorum.
    */
   expectedUntil = 0
+  /** Whether the peer will open the ring with a weight, once all members have answered it. */
+  isWaiting = false
   seen = 0
   /** The member versions that the peer has reported but this node has not seen yet. */
   missing: readonly MemberVersion[] = []
@@ -153,6 +155,8 @@ export class Ownership implements ShardOwnership {
   #term = 0
   #placement: Placement | undefined
   #isOpen = true
+  /** Whether this node still tells its peers that it has the ring closed. See {@link waitForPeers}. */
+  #isWaiting = false
   #isConfirmed = false
   /** The peers that still hold some of this node's shards. */
   #holders: readonly Peer[] = []
@@ -253,7 +257,10 @@ export class Ownership implements ShardOwnership {
   /** How much longer this node expects some peer to start owning keys, in milliseconds. */
   get expectsOwnerMs(): number {
     const now = this.#context.env.now()
-    return Math.max(0, ...Array.from(this.#peers.values(), (peer) => (peer.candidate ? peer.expectedUntil - now : 0)))
+    return Math.max(
+      0,
+      ...Array.from(this.#peers.values(), (peer) => (peer.candidate || peer.isWaiting ? peer.expectedUntil - now : 0)),
+    )
   }
 
   /** Whether the ring is closed, and has nothing more to send. */
@@ -329,6 +336,16 @@ export class Ownership implements ShardOwnership {
     this.hasJoined = true
     for (const peer of this.#peers.values()) peer.isReplyDue ||= peer.candidate !== undefined
     this.#review()
+  }
+
+  /**
+   * Keeps this node out of the ring until every member has answered it. Call it before the first {@link flush}.
+   *
+   * A map needs all members of its ring to change its view. If processes keep starting and falling silent, and each of
+   * them entered the ring, the next one would be silent before the last had been declared failed.
+   */
+  waitForPeers(): void {
+    this.#isWaiting = !this.isLarge
   }
 
   setWeight(weight: number): void {
@@ -416,7 +433,7 @@ export class Ownership implements ShardOwnership {
       peer.lastSentAt = now
       const isBrief = this.isLarge && now - peer.firstSentAt < DIGEST_TIMEOUT_MS && (knowsMembers || this.#isOpen)
       peer.isWithheld = isBrief && !knowsMembers
-      const listed = isBrief || knowsMembers ? [] : members.filter((other) => other !== peer)
+      const listed = isBrief || knowsMembers || this.#isWaiting ? [] : members.filter((other) => other !== peer)
       const confirms = !peer.isWithheld && (this.hasJoined || !this.#isOpen)
       if (wantsReply) {
         peer.pollAt = now + peer.pollMs
@@ -426,7 +443,7 @@ export class Ownership implements ShardOwnership {
       peer.sentHeld = heldForPeer.length
       const status = {
         ...closedStatus(this.ring, this.#version, confirms ? peer.version : 0),
-        isOpen: this.#isOpen,
+        isOpen: this.#isOpen && !this.#isWaiting,
         weight: this.#self.weight,
         claims: [...this.#self.claims].map(([shard, generation]) => ({ shard, generation })),
         held: heldForPeer,
@@ -477,6 +494,8 @@ export class Ownership implements ShardOwnership {
     if (isNew || held.size < peer.held.size) Object.assign(peer, NOT_WAITING) // progress restarts the timeout
     peer.isReplyDue ||= status.wantsReply || (isNew && (status.isOpen || peer.candidate !== undefined))
     peer.seen = status.seen
+    peer.isWaiting = !status.isOpen && status.weight > 0
+    if (peer.isWaiting) peer.expectedUntil = now + this.#timeoutMs
     for (const instance of status.left) this.#context.gone.set(instance, true)
     if (!status.isOpen) this.#awaitSuccessors(peer, status.members)
     if (status.seen > 0 || status.members.length > 0)
@@ -607,6 +626,10 @@ export class Ownership implements ShardOwnership {
       }
     }
     this.#holders = holders
+    if (this.#isWaiting && this.#isOpen && (this.#isConfirmed || this.isLarge)) {
+      this.#isWaiting = false
+      return this.#announce(this.#self, true) // the peers have confirmed only that the ring was closed
+    }
     if (this.#isConfirmed)
       this.#history = { own: [this.#self], rivals: this.#rivals(), held: holders.map(({ held }) => held) }
     this.#scheduleNext()

@@ -368,8 +368,8 @@ export class Replication implements ReplicatedShards {
     const shard = this.local.get(id)
     if (allowsPending || shard === undefined) return shard?.get(key)
     // After a takeover, reads wait until all holders have stored the copy. They do not wait if a holder's disk has
-    // failed, because that would block them until the disk is repaired.
-    if (isOwner && !shard.isCommitted && ![this, ...shard.backups].some((one) => one.hasDiskFailed)) return false
+    // failed and no other host can take over, because that would block them until the disk is repaired.
+    if (isOwner && !shard.isCommitted && this.failedDiskOf(shard) === undefined) return false
     // Read the committed copy, so that the read does not wait for a slow backup. That is safe because no client has
     // seen a pending write. The exception is a lazy write, whose client already has its response.
     return shard.lastWrite(key)?.mode === 'lazy' ? shard.get(key) : shard.copy.get(key)
