@@ -1,5 +1,5 @@
 /*
- * The copies of one shard in a ring with one backup: features/ring/protocol/replication.
+ * The copies of one shard of a sharded map, on its owner and one backup: features/sharded-map/protocol/replication.ts.
  *
  * A lower number outranks a higher one. Member 1 shares a host with member 0, so member 2 is the preferred backup, and the
  * next owner has no copy. One member at a time crashes or pauses. The next may do so as soon as all members are ready, as in

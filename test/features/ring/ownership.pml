@@ -1,5 +1,5 @@
 /*
- * The handoff of one key under `requireQuorum`: protocols/sharding/ownership.ts and protocols/guard/partition/leases.ts.
+ * The handoff of one key under `requireQuorum`: features/ring/protocol/ownership.ts and features/partition/protocol/leases.ts.
  *
  * Three members vote, and have just opened the ring. A lower number outranks a higher one. No step is ever forced, so every
  * message may be lost or late, which covers all partitions and pauses. Failure verdicts may be false and one-sided.

@@ -1,7 +1,7 @@
 /*
- * The views of one shard with requireQuorum and one backup: features/ring/protocol/replication.
+ * The views of one shard of a sharded map, with requireQuorum and one backup: features/sharded-map/protocol/replication.ts.
  *
- * Members 0 to 2 keep keys, and a lower number outranks a higher one. Voters 3 and 4 keep none, and do not have the ring
+ * Members 0 to 2 keep keys, and a lower number outranks a higher one. Voters 3 and 4 keep none, and do not have the map
  * open. After any step, a partition can give the majority to any three of the five, or to all, so each view change can end
  * in any phase, with its messages delivered to only some members. Nothing crashes.
  *

@@ -1,8 +1,10 @@
-import { decodeUtf8, encodeUtf8 } from 'hearsay-common'
+import { ByteReader, decodeUtf8, encodeUtf8 } from 'hearsay-common'
 import type { PeerId } from '../../../packages/hearsay/src/core/env.ts'
 import { candidate, Placement } from '../../../packages/hearsay/src/core/placement.ts'
 import type { RingPeer, ShardOwnership } from '../../../packages/hearsay/src/core/ports.ts'
+import type { StorageWrite } from '../../../packages/hearsay/src/core/record-storage.ts'
 import { RecordingEnv } from '../../../packages/hearsay/src/core/recording-env.ts'
+import { readCopy, type StoredCopy } from '../../../packages/hearsay/src/features/sharded-map/protocol/disk.ts'
 import type {
   ReplicationBatch,
   ReplicationEvent,
@@ -10,10 +12,35 @@ import type {
 import { type LinkRecord, readRecords } from '../../../packages/hearsay/src/features/sharded-map/protocol/records.ts'
 import type { Replication } from '../../../packages/hearsay/src/features/sharded-map/protocol/replication.ts'
 import { ReplicationLayer } from '../../../packages/hearsay/src/features/sharded-map/protocol/replication-layer.ts'
-import { Entry } from '../../../packages/hearsay/src/features/sharded-map/protocol/shard-copy.ts'
+import { Entry, ShardCopy } from '../../../packages/hearsay/src/features/sharded-map/protocol/shard-copy.ts'
 import { shardOf } from '../../../packages/hearsay/src/features/sharded-map/protocol/shards.ts'
+import { MemoryStorage } from '../../../packages/hearsay/src/features/store/protocol/replica/storage.ts'
 
 const ANY_CLOCK = { now: 0, maxVersion: Number.MAX_SAFE_INTEGER, maxView: Number.MAX_SAFE_INTEGER }
+
+/** A member's disk, which outlives the member. Its writes are confirmed in the member's next step. */
+class ScriptedDisk extends MemoryStorage {
+  readonly unconfirmed: { readonly batch: readonly StorageWrite[]; readonly onDurable: () => void }[] = []
+  readonly #id: number
+  /** The last reported view of the stored history. */
+  view = 0
+
+  constructor(id: number) {
+    super()
+    this.#id = id
+  }
+
+  override write(batch: readonly StorageWrite[], onDurable: () => void): void {
+    super.write(batch, () => this.unconfirmed.push({ batch, onDurable }))
+  }
+
+  read(): StoredCopy {
+    for (const reading = readCopy(this, this.#id); ; ) {
+      const { done, value } = reading.next()
+      if (done === true) return value
+    }
+  }
+}
 
 /** One member. It stands in for the ring too, so the script alone decides which members it knows. */
 class Member implements ShardOwnership, RingPeer {
@@ -30,12 +57,14 @@ class Member implements ShardOwnership, RingPeer {
   readonly env: RecordingEnv
   readonly layer: ReplicationLayer
   readonly replication: Replication
+  readonly disk: ScriptedDisk | undefined
   members: Member[] = []
   placement: Placement
   onChange: (() => void) | undefined
 
-  constructor(name: string, index: number, elapsed: () => number) {
+  constructor(name: string, index: number, elapsed: () => number, disk: ScriptedDisk | undefined) {
     this.name = name
+    this.disk = disk
     this.peer = index as PeerId
     this.instance = 2 ** index
     this.self = this.candidate = candidate(name)
@@ -60,6 +89,8 @@ class Member implements ShardOwnership, RingPeer {
       hasQuorum: () => true,
       resolve: (_, ours, theirs) => (ours.version > theirs.version ? ours : theirs),
     })
+    // Each member has its own host, so it finds no other copies to adopt.
+    if (disk !== undefined) this.replication.attach(disk.read(), { search: (_, onDone) => onDone(false), release() {} })
   }
 
   know(group: readonly Member[]): void {
@@ -88,6 +119,8 @@ export class ScriptedCluster {
   /** The last reported view of each member. */
   readonly #views = new Map<Member, string>()
   #inFlight: { readonly from: Member; readonly to: Member; readonly batch: ReplicationBatch }[] = []
+  /** The disks by member name. Undefined until the command `disks`. */
+  #disks: Map<string, ScriptedDisk> | undefined
   #output: string[] = []
   #started = 0
   #now = 0
@@ -106,11 +139,10 @@ export class ScriptedCluster {
 
   readonly #commands: Readonly<Record<string, (...args: string[]) => void>> = {
     members: (...names) => {
-      for (const name of names)
-        if (!this.#members.has(name)) this.#members.set(name, new Member(name, this.#started++, () => this.#now))
-      const group = names.map((name) => this.#member(name))
+      const group = names.map((name) => this.#members.get(name) ?? this.#start(name))
       for (const member of group) member.know(group)
     },
+    disks: () => (this.#disks ??= new Map()),
     crash: (name) => {
       const member = this.#member(name)
       this.#members.delete(name)
@@ -133,7 +165,7 @@ export class ScriptedCluster {
       this.run('deliver')
       this.#output = []
     },
-    tick: () => this.#members.forEach(({ env, layer }) => env.advance(layer, 80)),
+    tick: (seconds = '0.08') => this.#members.forEach(({ env, layer }) => env.advance(layer, 1000 * Number(seconds))),
     set: (name, key, value) => this.#write(this.#member(name), key, value),
     delete: (name, key) => this.#write(this.#member(name), key),
     get: (name, key) => {
@@ -141,6 +173,13 @@ export class ScriptedCluster {
       this.#output.push(`${name}: ${entry === false ? `cannot answer for ${key}` : describe(key, entry)}`)
     },
     state: () => this.#members.forEach((member) => this.#logState(member)),
+  }
+
+  #start(name: string): Member {
+    if (this.#disks?.has(name) === false) this.#disks.set(name, new ScriptedDisk(this.#started))
+    const member = new Member(name, this.#started++, () => this.#now, this.#disks?.get(name))
+    this.#members.set(name, member)
+    return member
   }
 
   #member(name: string): Member {
@@ -162,19 +201,25 @@ export class ScriptedCluster {
 
   /** Lets a member do all that it can, and collects its messages. */
   #step(member: Member): void {
-    const { name, env, layer, replication } = member
+    const { name, env, layer, replication, disk } = member
     for (let events; (events = env.takeEvents() as ReplicationEvent[]).length > 0; env.advance(layer, 0)) {
       for (const event of events) {
         if (event.type === 'send-due') replication.flush()
         if (event.type === 'loss') this.#output.push(`${name}: reports the loss of ${event.members.join(', ')}`)
       }
     }
+    const written = disk?.unconfirmed.shift()
+    if (disk !== undefined && written !== undefined) {
+      this.#logDisk(name, disk, written.batch)
+      written.onDurable()
+      return this.#step(member)
+    }
     layer.checkInvariants()
     for (const { to: peer, message } of env.takeSent()) {
       const to = [...this.#members.values()].find((other) => other.peer === peer)
       if (to !== undefined) this.#inFlight.push({ from: member, to, batch: message as ReplicationBatch })
     }
-    const view = `view ${replication.change.number} is ${replication.change.phase}`
+    const view = `view ${replication.change.number} is ${replication.change.phase}${replication.isWaitingForDisks ? ', and waits for a disk' : ''}`
     if (view !== this.#views.get(member)) this.#output.push(`${name}: ${view}`)
     this.#views.set(member, view)
   }
@@ -187,6 +232,22 @@ export class ScriptedCluster {
     if (isSettled && link !== undefined && header.received > link.acknowledged) parts.push('stored')
     if (isSettled && link !== undefined && header.committed > link.committed) parts.push('committed')
     if (parts.length > 0) this.#output.push(`${from.name} → ${to.name}  ${parts.join(', ')}`)
+  }
+
+  /** The examples' shards are too small for a log, so each record of a shard is a snapshot. */
+  #logDisk(name: string, disk: ScriptedDisk, batch: readonly StorageWrite[]): void {
+    const parts = batch.flatMap(([id, record]) => {
+      const key = this.#keys.get(Number(id))
+      if (key === undefined) return []
+      if (record === undefined) return `drop ${key}`
+      const from = new ByteReader(record.subarray(4)) // after the checksum
+      const [view] = [from.integer('a view'), from.integer('a digest'), from.double('a time')]
+      return `${describe(key, ShardCopy.read(from, ANY_CLOCK).get(key))} in view ${view}`
+    })
+    const { latest } = disk.read().history
+    if (latest !== disk.view) parts.push(`history up to view ${latest}`)
+    disk.view = latest
+    if (parts.length > 0) this.#output.push(`${name}'s disk: ${parts.join(', ')}`)
   }
 
   #describeRecord(record: LinkRecord): string {
@@ -212,5 +273,6 @@ export class ScriptedCluster {
 }
 
 function describe(key: string, entry: Entry | undefined): string {
+  if (entry?.isTombstone) return `tombstone of ${key}`
   return entry?.value === undefined ? `no ${key}` : `${key}=${decodeUtf8(entry.value)}`
 }

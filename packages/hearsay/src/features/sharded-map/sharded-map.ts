@@ -281,7 +281,7 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
   }
 
   /** Asks all owners for one page, until their answers come from the same view of the ring. */
-  async #scan(kind: number, from: number, options: RequestOptions, prefix?: string): Promise<Page> {
+  async #scan(kind: number, from: number, options: RequestOptions): Promise<Page> {
     const { context } = this.holder
     const { host, ownership, settings, call } = context
     const { signal, timeoutMs = DEFAULT_TIMEOUT_MS } = checkOptions(options, WAIT)
@@ -289,7 +289,6 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     const writer = writerFor(this.name)
     writer.integer(kind)
     writer.integer(from)
-    if (prefix !== undefined) writer.text(prefix)
     const ask = async (owner: string): Promise<ByteReader | undefined> => {
       const limits = { signal, timeoutMs: Math.max(1, deadline - host.now()) }
       const response = await call(owner, SCAN_METHOD, writer.toBytes(), limits).catch((error: unknown) =>
