@@ -345,7 +345,7 @@ export class Ownership implements ShardOwnership {
    * them entered the ring, the next one would be silent before the last had been declared failed.
    */
   waitForPeers(): void {
-    this.#isWaiting = !this.isLarge
+    this.#isWaiting = true
   }
 
   setWeight(weight: number): void {
@@ -462,7 +462,7 @@ export class Ownership implements ShardOwnership {
    * isFinished} is true.
    */
   close(): void {
-    this.#isOpen = false
+    this.#isOpen = this.#isWaiting = false
     this.#announce({ ...this.#self, weight: 0, claims: new Map() })
     this.flush([]) // the node may be closing
   }
@@ -617,16 +617,18 @@ export class Ownership implements ShardOwnership {
       if (!hasConfirmed) this.#isConfirmed = false
       if (peer.isWithheld) this.scheduleFlush(0) // the digests may be equal now
       if (hasConfirmed && !isHolder) {
-        peer.deadline = peer.pollAt = Number.POSITIVE_INFINITY
+        peer.deadline = Number.POSITIVE_INFINITY
+        // The peers do not tell a member about their changes while it has the ring closed.
+        peer.pollAt = this.#isWaiting ? Math.min(peer.pollAt, now + MAX_POLL_MS) : Number.POSITIVE_INFINITY
         peer.isOverdue = false
-        peer.pollMs = MIN_POLL_MS
+        peer.pollMs = this.#isWaiting ? MAX_POLL_MS : MIN_POLL_MS
       } else {
         peer.deadline = Math.min(peer.deadline, now + this.#timeoutMs)
         peer.pollAt = Math.min(peer.pollAt, now + peer.pollMs)
       }
     }
     this.#holders = holders
-    if (this.#isWaiting && this.#isOpen && (this.#isConfirmed || this.isLarge)) {
+    if (this.#isWaiting && this.#isConfirmed) {
       this.#isWaiting = false
       return this.#announce(this.#self, true) // the peers have confirmed only that the ring was closed
     }
@@ -639,7 +641,7 @@ export class Ownership implements ShardOwnership {
 
   #knows({ instance, version }: MemberVersion): boolean {
     const peer = this.#byInstance.get(instance)
-    return peer === undefined ? this.#context.gone.has(instance) : peer.version >= version
+    return peer === undefined ? this.#context.gone.has(instance) : peer.version >= version || this.#isWaiting
   }
 
   #ownsAny(shards: ReadonlySet<number>): boolean {
