@@ -5,6 +5,7 @@ import { fileError, PRIVATE_FILE_MODE } from 'hearsay-common/io'
 import { checkPeerVersion, flushFolder, hideFromPrograms, optionalDependencyError } from 'hearsay-common/node'
 import type { RootDatabase, RootDatabaseOptions } from 'lmdb'
 import type { Lock } from '../../host/host.ts'
+import { openOnThread, type ThreadWriter } from './commit-thread.ts'
 import { tryLock } from './folder-lock.ts'
 import { keyEncoder, recordEncoder } from './lmdb-codec.ts'
 import { assertIntact, inUseError } from './lmdb-integrity.ts'
@@ -12,6 +13,14 @@ import { assertLayout, LAYOUT, LAYOUT_KEY } from './lmdb-layout.ts'
 
 /** An open LMDB database. All keys are strings, except for the binary key of the layout version. */
 export type LmdbDatabase = RootDatabase<Uint8Array, string | Uint8Array>
+
+/** A database and the resources that close with it. */
+export interface OpenDatabase {
+  readonly database: LmdbDatabase
+  readonly lock: Lock
+  /** Undefined if commits must use libuv's thread pool. */
+  readonly writer: ThreadWriter | undefined
+}
 
 const OPTIONS: RootDatabaseOptions & { readonly permissionsMode: number; readonly txnStartThreshold: number } = {
   /** The file permissions of the database and its lock file. This option is missing from lmdb's type declarations. */
@@ -51,7 +60,7 @@ const MIN_FREE_BYTES = 1 << 16
  * the database has closed, because LMDB fails if one process opens a file while another closes it.
  * @throws {HearsayError} See {@link LmdbStorage.open}.
  */
-export async function openDatabase(folder: string): Promise<{ database: LmdbDatabase; lock: Lock }> {
+export async function openDatabase(folder: string): Promise<OpenDatabase> {
   const path = join(folder, RECORDS_FILE)
   const lmdb = await loadLmdb()
   let lock: Lock | undefined
@@ -72,7 +81,7 @@ export async function openDatabase(folder: string): Promise<{ database: LmdbData
     database = lmdb.open(path, OPTIONS) as LmdbDatabase
     hideFromPrograms(path)
     assertLayout(readLayout(database, path), path)
-    return { database, lock }
+    return { database, lock, writer: await openOnThread(path, { ...OPTIONS, encoder: null, keyEncoder: null }) }
   } catch (error) {
     await database?.close()
     await lock?.close()
@@ -90,8 +99,8 @@ export async function assertFreeSpace(folder: string): Promise<void> {
 }
 
 /**
- * Commits writes in one transaction. lmdb would start it from the global `setImmediate`, which fake timers replace. An
- * empty second batch exceeds `txnStartThreshold`, and so starts it at once.
+ * Commits writes in one transaction on libuv's thread pool. lmdb would start it from the global `setImmediate`, which
+ * fake timers replace. An empty second batch exceeds `txnStartThreshold`, and so starts it at once.
  */
 export async function commit(database: LmdbDatabase, write: () => void): Promise<void> {
   await Promise.all([database.batch(write), database.batch(() => {})])

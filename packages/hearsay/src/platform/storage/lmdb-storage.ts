@@ -3,8 +3,9 @@ import { HearsayError } from 'hearsay-common'
 import { fileError, rethrowLater } from 'hearsay-common/io'
 import type { RecordStorage, StorageWrite } from '../../core/record-storage.ts'
 import type { Lock } from '../../host/host.ts'
+import type { ThreadWriter } from './commit-thread.ts'
 import { MAX_KEY_LENGTH } from './lmdb-codec.ts'
-import { assertFreeSpace, commit, type LmdbDatabase, openDatabase } from './lmdb-file.ts'
+import { assertFreeSpace, commit, type LmdbDatabase, type OpenDatabase, openDatabase } from './lmdb-file.ts'
 import { LAYOUT, LAYOUT_KEY } from './lmdb-layout.ts'
 import { type StorageEntry, WriteBuffer } from './write-buffer.ts'
 
@@ -29,6 +30,7 @@ const MAX_CHUNK_BYTES = 1 << 16
 export class LmdbStorage implements RecordStorage {
   readonly #database: LmdbDatabase
   readonly #lock: Lock
+  readonly #writer: ThreadWriter | undefined
   readonly #folder: string
   readonly #onFailure: (error: HearsayError) => void
   /** The writes in the running commit. If the commit fails, they are kept for a retry. */
@@ -39,9 +41,10 @@ export class LmdbStorage implements RecordStorage {
   #isClosed = false
   #hasFailed = false
 
-  private constructor(database: LmdbDatabase, lock: Lock, folder: string, { onFailure }: LmdbStorageOptions) {
+  private constructor({ database, lock, writer }: OpenDatabase, folder: string, { onFailure }: LmdbStorageOptions) {
     this.#database = database
     this.#lock = lock
+    this.#writer = writer
     this.#folder = folder
     this.#onFailure = onFailure
   }
@@ -54,8 +57,7 @@ export class LmdbStorage implements RecordStorage {
    *   folder does not exist; `ERR_CORRUPT` if the file is truncated or damaged; `ERR_FILE` for other I/O errors.
    */
   static async open(folder: string, options: LmdbStorageOptions): Promise<LmdbStorage> {
-    const { database, lock } = await openDatabase(folder)
-    return new LmdbStorage(database, lock, folder, options)
+    return new LmdbStorage(await openDatabase(folder), folder, options)
   }
 
   /**
@@ -122,6 +124,7 @@ export class LmdbStorage implements RecordStorage {
   async #close(): Promise<void> {
     await this.#flushing
     this.#isClosed = true
+    await this.#writer?.close()
     await this.#database.close().finally(() => this.#lock.close())
   }
 
@@ -174,12 +177,16 @@ export class LmdbStorage implements RecordStorage {
     for (const onDurable of writes.callbacks) acknowledge(onDurable)
   }
 
-  async #commit({ deleted, records }: WriteBuffer): Promise<void> {
-    await commit(this.#database, () => {
+  async #commit(writes: WriteBuffer): Promise<void> {
+    await (this.#writer?.commit(writes) ?? this.#commitOnPool(writes))
+    this.#database.resetReadTxn() // a snapshot from before the commit lacks these writes
+  }
+
+  #commitOnPool({ deleted, records }: WriteBuffer): Promise<void> {
+    return commit(this.#database, () => {
       for (const key of deleted) void this.#database.remove(key)
       for (const [key, record] of records.entries('')) void this.#database.put(key, record)
     })
-    this.#database.resetReadTxn() // a snapshot from before the commit lacks these writes
   }
 
   /**

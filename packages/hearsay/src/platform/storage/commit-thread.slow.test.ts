@@ -1,0 +1,47 @@
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { describe, expect, it } from 'vitest'
+import { TestProcess } from '../../../../../test/support/child-process.ts'
+import { builtScript } from '../../../../../test/support/project.ts'
+import { keysOf } from '../../../../../test/support/storage-contract.ts'
+import { waitUntil } from '../../../../../test/support/wait-until.ts'
+import { LmdbStorage } from './lmdb-storage.ts'
+
+/** Runs a scenario until its process ends by itself, and returns the number of keys that it has stored. */
+async function keysAfter(scenario: string): Promise<number> {
+  const folder = await mkdtemp(join(tmpdir(), 'hearsay-store-'))
+  const script = builtScript('test/features/store/durability/commit-thread-process.js')
+  const child = new TestProcess(process.execPath, [script, scenario, folder], { UV_THREADPOOL_SIZE: '4' })
+  try {
+    await waitUntil('the process has exited', () => child.child.exitCode !== null, { seen: () => child.output })
+    await child.closed
+    expect(child.output).toBe('done\n')
+    const storage = await LmdbStorage.open(join(folder, 'a'), { onFailure() {} })
+    const { length } = keysOf(storage)
+    await storage.close()
+    return length
+  } finally {
+    await child.kill()
+    await rm(folder, { recursive: true })
+  }
+}
+
+describe('the commit thread', () => {
+  // regression: password-hashing-stalls-sessions-on-every-server
+  it("acknowledges a write while all threads of libuv's pool are blocked", async () => {
+    expect(await keysAfter('busy pool')).toBe(1)
+  })
+
+  it('lets the process exit during a transaction', async () => {
+    expect([0, 200_000]).toContain(await keysAfter('exit'))
+  })
+
+  it('continues if the application emits the exit event without exiting', async () => {
+    expect(await keysAfter('false exit')).toBe(1)
+  })
+
+  it('is not needed by a storage in a worker thread', async () => {
+    expect(await keysAfter('worker')).toBe(1)
+  })
+})
