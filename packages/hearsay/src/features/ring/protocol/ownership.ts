@@ -420,6 +420,7 @@ export class Ownership implements ShardOwnership {
     const now = this.#context.env.now()
     const members = [...this.#peers.values()].filter(isListed)
     const total = digestOf(members)
+    const isOpen = this.#isOpen && !this.#isWaiting
     for (const peer of this.#peers.values()) {
       const { candidate: rival } = peer
       const heldForPeer = rival === undefined ? [] : held.filter((shard) => outranks(rival, this.#self, shard))
@@ -431,10 +432,10 @@ export class Ownership implements ShardOwnership {
       if (!isDue && !knowsMembers) continue
       if (now - peer.lastSentAt > 2 * MAX_POLL_MS) peer.firstSentAt = now
       peer.lastSentAt = now
-      const isBrief = this.isLarge && now - peer.firstSentAt < DIGEST_TIMEOUT_MS && (knowsMembers || this.#isOpen)
+      const isBrief = this.isLarge && now - peer.firstSentAt < DIGEST_TIMEOUT_MS && (knowsMembers || isOpen)
       peer.isWithheld = isBrief && !knowsMembers
       const listed = isBrief || knowsMembers || this.#isWaiting ? [] : members.filter((other) => other !== peer)
-      const confirms = !peer.isWithheld && (this.hasJoined || !this.#isOpen)
+      const confirms = !peer.isWithheld && (this.hasJoined || !isOpen)
       if (wantsReply) {
         peer.pollAt = now + peer.pollMs
         peer.pollMs = Math.min(2 * peer.pollMs, MAX_POLL_MS)
@@ -443,7 +444,7 @@ export class Ownership implements ShardOwnership {
       peer.sentHeld = heldForPeer.length
       const status = {
         ...closedStatus(this.ring, this.#version, confirms ? peer.version : 0),
-        isOpen: this.#isOpen && !this.#isWaiting,
+        isOpen,
         weight: this.#self.weight,
         claims: [...this.#self.claims].map(([shard, generation]) => ({ shard, generation })),
         held: heldForPeer,
