@@ -90,7 +90,7 @@ export function readSum(reader: ByteReader): Sum {
 export interface Total {
   /** False if the operation's window had ended, or had been reset. */
   readonly isCounted: boolean
-  /** The owner's reading of the ring's clock. */
+  /** The owner's reading of the map's clock. */
   readonly time: number
   readonly sum: Sum | undefined
 }

@@ -52,7 +52,7 @@ interface Difference {
  * table. It later sends the owner a difference: the sum of the requests that it has counted locally. The owner replies
  * with the total, which updates the table.
  *
- * A difference identifies its window by two times on the ring's clock. The owner drops the difference if that window
+ * A difference identifies its window by two times on the map's clock. The owner drops the difference if that window
  * has ended or has been reset.
  */
 export class Counters {

@@ -280,7 +280,7 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     return this.#client.run(key, { type, condition, ttlMs, argument }, options)
   }
 
-  /** Asks all owners for one page, until their answers come from the same view of the ring. */
+  /** Asks all owners for one page, until their answers come from the same view. */
   async #scan(kind: number, from: number, options: RequestOptions): Promise<Page> {
     const { context } = this.holder
     const { host, ownership, settings, call } = context

@@ -97,7 +97,8 @@ export interface SwimOptions {
   readonly probeSuspectsFirst: boolean
   /**
    * An extension that speeds up the detection of an exited process. If several members repeatedly get "connection
-   * refused" from a suspect, the suspect has only one probe timeout to refute the suspicion.
+   * refused" from a suspect, the suspect has only one probe timeout to refute the suspicion. A node with a sharded map
+   * also declares a member dead as soon as an idle connection to it closes, unless the member answers.
    */
   readonly refusalEvidence: boolean
   /**

@@ -49,7 +49,7 @@ export interface StoredCopy {
   /** The id of the copy itself, followed by the ids of the members that have written to the copy. */
   readonly ids: readonly number[]
   readonly history: History
-  /** How far the ring's clock was ahead of this host's wall clock, in microseconds. */
+  /** How far the map's clock was ahead of this host's wall clock, in microseconds. */
   readonly clockOffsetUs: number
 }
 
@@ -72,7 +72,7 @@ export interface DiskOwner {
   readonly id: number
   elapsed(): number
   wallClock(): number
-  /** Returns the ring's clock, in microseconds. */
+  /** Returns the map's clock, in microseconds. */
   time(): number
   /** Asks for a call of {@link Disk.flush}. */
   wake(): void

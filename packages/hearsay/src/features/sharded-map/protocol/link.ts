@@ -35,7 +35,7 @@ export interface SentWrite {
   onStored(): void
 }
 
-/** The services that a {@link Link} needs from its ring. */
+/** The services that a {@link Link} needs from its map. */
 export interface LinkOwner {
   elapsed(): number
   /** Asks for a call of {@link Link.flush}. */

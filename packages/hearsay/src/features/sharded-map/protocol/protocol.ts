@@ -33,7 +33,7 @@ export interface ReplicationBatch {
   readonly tag: typeof REPLICATION_TAGS.batch
   readonly ring: string
   readonly header: BatchHeader
-  /** The ring's clock, in microseconds. */
+  /** The map's clock, in microseconds. */
   readonly time: number
   /** Whether the sender has reached its limit on memory. */
   readonly isFull: boolean

@@ -40,7 +40,7 @@ export interface ReplicatedShards {
   readonly hasUnavailable: boolean
   /** Whether a member has failed lately, and so may be serving on the other side of a partition. */
   readonly mayBeSplit: boolean
-  /** The ring's clock, in microseconds. */
+  /** The map's clock, in microseconds. */
   readonly time: number
   readonly eviction: Pick<Eviction, 'counts' | 'limitTombstones'>
   availabilityOf(id: number): Availability
@@ -66,7 +66,7 @@ export interface ReplicatedShards {
   read(id: number, key: string, allowsPending: boolean): Entry | undefined | false
   /** Records that a client has read this node's copy of a key, which protects it from eviction. */
   onRead(id: number, key: string): void
-  /** Advances the ring's clock to that of another member. */
+  /** Advances the map's clock to that of another member. */
   adoptTime(time: number): void
   /**
    * Returns a shard for writing, or undefined if this node cannot serve it as its owner now. If this node has just

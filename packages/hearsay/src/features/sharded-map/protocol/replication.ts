@@ -137,7 +137,7 @@ export class Replication implements ReplicatedShards {
   readonly #timers = new Map<number, TimerId>()
   readonly #maxClockOffsetUs: number
   /**
-   * The ring's clock minus this member's clock. All members adopt the clock that is furthest ahead. The ring's clock
+   * The map's clock minus this member's clock. All members adopt the clock that is furthest ahead. The map's clock
    * decides which write is later when the sides of a partition merge.
    */
   #clockOffsetUs: number
@@ -205,7 +205,7 @@ export class Replication implements ReplicatedShards {
   ) {
     const random = (): number => env.random()
     const elapsed = (): number => owner.elapsed()
-    // A write's version is a reading of the ring's clock. The clock starts at 4 or more, because an operation's
+    // A write's version is a reading of the map's clock. The clock starts at 4 or more, because an operation's
     // `condition` is either a version or one of the constants 0 to 3.
     const openedAtUs = Math.min(Math.max(4, 1000 * owner.wallClock()), MAX_TIME_US)
     this.#env = env

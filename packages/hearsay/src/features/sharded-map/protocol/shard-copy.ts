@@ -7,7 +7,7 @@ export const MAX_COPIED_BYTES: number = 1024 * 1024
  * fit in one message.
  */
 export const MAX_SHARD_BYTES: number = 7 * 1024 * 1024
-/** The latest time at which a ring's clock starts, in microseconds since the Unix epoch. It is in the year 2096. */
+/** The latest time at which a map's clock starts, in microseconds since the Unix epoch. It is in the year 2096. */
 export const MAX_TIME_US = 4e15
 /**
  * How long the result of a write is kept for retries, unless the client's next request replaces it. Clients stop

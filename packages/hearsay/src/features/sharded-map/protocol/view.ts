@@ -28,7 +28,7 @@ export interface ViewMember extends Replica, Candidate {
   readonly instance: number
 }
 
-/** A numbered list of a ring's members. It determines each shard's holders: the owner and the backups. */
+/** A numbered list of a map's members. It determines each shard's holders: the owner and the backups. */
 export class View implements Ballot {
   readonly number: number
   /** A hash of the members. Two nodes compute the same digest if they know the same versions of the same members. */
