@@ -1,4 +1,4 @@
-import type { HearsayNode } from '../../../packages/hearsay/src/index.ts'
+import type { HearsayNode, Plugin } from '../../../packages/hearsay/src/index.ts'
 import { type ShardedMap, type ShardedMapOptions, shardedMap } from '../../../packages/hearsay/src/plugins.ts'
 import {
   type VirtualNetwork,
@@ -7,9 +7,14 @@ import {
   virtualNetwork,
 } from '../../../packages/hearsay/src/testing/index.ts'
 
+type Plugins = [ReturnType<typeof shardedMap>]
+
+/** The options of a cluster's network, and further plugins for each node. */
+export type ClusterOptions = Omit<VirtualNetworkOptions, 'plugins'> & { readonly plugins?: readonly Plugin[] }
+
 /** A node that has the map `m` open. */
 export interface Member {
-  readonly node: HearsayNode<[ReturnType<typeof shardedMap>]>
+  readonly node: HearsayNode<Plugins>
   readonly map: ShardedMap
   /** The codes of the node's warnings. */
   readonly warnings: string[]
@@ -33,14 +38,20 @@ export async function start(
   size: number,
   options: ShardedMapOptions = {},
   seed = 1,
-  network: VirtualNetworkOptions = {},
+  { plugins = [], ...network }: ClusterOptions = {},
 ): Promise<MapCluster> {
   const net = virtualNetwork({ ...network, seed })
   const members: Member[] = []
   const add: MapCluster['add'] = async (own = options, more = {}) => {
     const join = members.filter(({ node }) => !node.isClosed).map(({ node }) => node.address)
     const quorum = options.requireQuorum === true && { partition: { expected: size } }
-    const node = await net.createNode({ name: `n${members.length}`, join, ...quorum, ...more, plugins: [shardedMap()] })
+    const node = await net.createNode({
+      name: `n${members.length}`,
+      join,
+      ...quorum,
+      ...more,
+      plugins: [shardedMap(), ...plugins] as Plugins,
+    })
     const member = { node, map: node.shardedMap('m', own), warnings: [] as string[] }
     node.on('warning', ({ code }) => member.warnings.push(code))
     members.push(member)

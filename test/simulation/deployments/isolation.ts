@@ -71,7 +71,7 @@ export async function runSickness(seed: number): Promise<Outcome> {
     const node = await net.createNode({ ...options, plugins: [storage] })
     const maps = [node.shardedMap('sessions'), node.shardedMap('limits')] as const
     const limits = new RateLimitStore(maps[1])
-    limits.init({ windowMs: 60 * SECOND } as never)
+    limits.init({ windowMs: 60 * SECOND })
     node.on('warning', ({ code, message }) => /INTERNAL|INVARIANT|KEYS_LOST/.test(code) && problems.push(message))
     return { node, maps, sessions: new SessionStore(maps[0]), limits }
   }
@@ -197,7 +197,7 @@ export async function runSickness(seed: number): Promise<Outcome> {
   }
   const recover = async (): Promise<void> => {
     await sicknesses[sickness]()
-    while (servers > 1 && victims.length < workersEach) victims.push(await start(sick))
+    while (healthy.length + victims.length < all.length) victims.push(await start(sick))
     await net.sleep(20 * SECOND)
     stopTraffic()
     await Promise.all(requests)

@@ -1,10 +1,9 @@
 import { describe, expect, it } from 'vitest'
-import { KEYS, type MapCluster, start } from '../../../../test/features/sharded-map/cluster.ts'
+import { type ClusterOptions, KEYS, type MapCluster, start } from '../../../../test/features/sharded-map/cluster.ts'
 import { rejectingFirewall } from '../../../../test/support/rejecting-firewall.ts'
-import type { VirtualNetworkOptions } from '../testing/index.ts'
 
 /** Starts members with a map. `failed` lists each verdict of each member. */
-async function watched(size: number, network: VirtualNetworkOptions = {}): Promise<MapCluster & { failed: string[] }> {
+async function watched(size: number, network: ClusterOptions = {}): Promise<MapCluster & { failed: string[] }> {
   const cluster = await start(size, {}, 1, { latency: 0.5, ...network })
   const failed: string[] = []
   for (const { node } of cluster.members) node.on('fail', (member) => failed.push(member.name))
@@ -32,9 +31,19 @@ describe.each([2, 4])('among %i members with a map', (size) => {
     expect(failed).toEqual([])
   })
 
+  it('resets on a link that loses 30% are no exit', async () => {
+    const { net, members, failed } = await watched(size)
+    net.addLoss(0.3)
+    for (let i = 0; i < 20; i++) {
+      net.resetConnections(members[1].node)
+      await net.advance(3000)
+    }
+    expect(failed).toEqual([])
+  })
+
   it.for([
     ['TCP', 3000],
-    ['TCP and UDP', 400],
+    ['TCP and UDP', 3000],
   ] as const)('a firewall that rejects %s for %i ms is no exit', async ([protocols, ms]) => {
     let isOn = false
     const { net, members, failed } = await watched(size, { plugins: [rejectingFirewall(() => isOn)] })

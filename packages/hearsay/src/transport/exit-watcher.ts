@@ -15,8 +15,8 @@ const MAX_AGE_MS = 3 * RENEW_MS
 /** The delay before the next dial, after one has failed or a proxy has closed several connections at once. */
 const RETRY_MS = 2000
 const MAX_QUICK_CLOSES = 3
-/** A check sends this many pings. After each, it waits for two round trips, but at least `minMs`. */
-const CHECK = { pings: 3, minMs: 15, maxMs: 500 } as const
+/** A check has `rounds` of `pings` each, to get through a lossy link. A round lasts two round trips, but at least `minMs`. */
+const CHECK = { rounds: 3, pings: 5, minMs: 15, maxMs: 500 } as const
 
 /** A watched member. */
 export interface Watched {
@@ -79,6 +79,11 @@ export class ExitWatcher {
     const sockets = [watch.socket, watch.dial]
     watch.socket = watch.dial = undefined
     for (const socket of sockets) socket?.destroy()
+  }
+
+  /** Whether the idle connection to a member is open. If so, a refusal comes from a firewall, and not from an exit. */
+  isConnected(peer: PeerId): boolean {
+    return this.#watches.get(peer)?.socket !== undefined
   }
 
   /** Handles another member's verdict. It stands in for the first sign if the process ended before this node reached it. */
@@ -162,12 +167,12 @@ export class ExitWatcher {
     const step = (left: number): void => {
       if (isOver) return
       if (left === 0) return watch.member.onExit()
-      watch.member.ping(end)
+      for (let i = 0; i < CHECK.pings; i++) watch.member.ping(end)
       host.schedule(waitMs, () => step(left - 1))
     }
     watch.cancelCheck?.()
     watch.cancelCheck = end
     this.#dial(watch)
-    host.defer(() => step(CHECK.pings))
+    host.defer(() => step(CHECK.rounds))
   }
 }

@@ -206,7 +206,10 @@ export class NodeTransport {
     const streamCodec = new StreamCodec({ ...wire, cipher: (keyring && signer?.wrap(keyring, 'stream')) ?? keyring })
     this.#streams = new StreamExchanges(context, streamCodec, {
       onMessage: (from, message) => this.#deliver(from, message, 'stream', signer?.lastSender),
-      onUndeliverable: (to, message, failure) => listener.onEvent({ type: 'undeliverable', to, message, ...failure }),
+      onUndeliverable: (to, message, failure) => {
+        const refused = failure.refused && !this.exits.isConnected(to)
+        listener.onEvent({ type: 'undeliverable', to, message, ...failure, refused })
+      },
       onUnreachable: (peer) => this.#pool.testPath(peer),
       onConnection: (socket, remoteHost, chunk) => this.#pool.accept(socket, remoteHost, chunk),
       onWatch: (socket, remoteHost) => this.exits.accept(socket, remoteHost),

@@ -451,7 +451,7 @@ describe('a disk', () => {
       for (const index of all) await servers.launch(index, {}, { maxBytes: 1_000_000 })
       await net.settle(Promise.all(all.map((index) => servers.at(index).map.ready())))
       const stores = all.map((index) => new RateLimitStore(servers.at(index).map))
-      for (const store of stores) store.init({ windowMs: HOUR_MS } as never)
+      for (const store of stores) store.init({ windowMs: HOUR_MS })
       return stores
     }
     let stores = await open()

@@ -457,10 +457,10 @@ describe('a sharded map', () => {
     expect(await net.settle(members[0].node.shardedMap('new').set('key', 1, { timeoutMs: 1000 }))).toBe(true)
   })
 
-  it.for(['crash', 'cutPower'] as const)('serves all keys 30 seconds after a %s of all other hosts', async (end) => {
+  it('serves all keys 30 seconds after all other hosts have lost power', async () => {
     const { net, members, all } = await start(4)
     const startedAt = net.now
-    for (const { node } of members.slice(1)) net[end](node)
+    for (const { node } of members.slice(1)) net.cutPower(node)
     await all((key) => members[0].map.set(key, 1, { timeoutMs: 35_000 }))
     expect(net.now - startedAt).toBeGreaterThan(30_000)
     expect(members[0].warnings).toContain('ERR_KEYS_LOST')

@@ -541,5 +541,5 @@ const REFUSAL_GRACE = 0.2
 /** How many probe intervals to wait for the TCP ping that tests a failed stream. It allows for one lost packet. */
 const STREAM_RECHECK_PERIODS = 3
 /** The maximum number of {@link Prober.ping} calls that can await an ack at once. */
-const MAX_EXTRA_PINGS = 32
+const MAX_EXTRA_PINGS = 1024
 const NO_PAYLOAD = new Uint8Array(0)
