@@ -27,6 +27,7 @@ spec:
           env:
             - { name: HEARSAY_BIND, value: '0.0.0.0:7946' }
             - { name: HEARSAY_JOIN, value: shop-gossip }
+            - { name: HEARSAY_ZONE, valueFrom: { fieldRef: { fieldPath: spec.nodeName } } }
             - { name: HEARSAY_KEY, valueFrom: { secretKeyRef: { name: shop, key: key } } }
             - { name: SHUTDOWN_DELAY_MS, value: '5000' }
           startupProbe: { httpGet: { path: /livez, port: 3000 }, periodSeconds: 1, failureThreshold: 90 }

@@ -20,7 +20,7 @@ export function rejectingFirewall(rejects: (from: string, to: string) => boolean
           onConnect: () => listener.onConnect(),
           onDrain: () => listener.onDrain(),
           onEnd: () => listener.onEnd(),
-          onData: (chunk) => (isRejected() ? reset() : listener.onData(chunk)),
+          onData: (chunk) => (listener.onData(chunk), isRejected() && reset()), // the acknowledgment is rejected
           onClose: (error) => listener.onClose(isReset ? { message: 'rejected', refused } : error),
         })
         const reset = (): boolean => ((isReset = true), socket.destroy(), true)

@@ -90,7 +90,8 @@ class Member implements ShardOwnership, RingPeer {
       resolve: (_, ours, theirs) => (ours.version > theirs.version ? ours : theirs),
     })
     // Each member has its own host, so it finds no other copies to adopt.
-    if (disk !== undefined) this.replication.attach(disk.read(), { search: (_, onDone) => onDone(false), release() {} })
+    if (disk !== undefined)
+      this.replication.attach(disk.read(), { group: () => '', search: (_, onDone) => onDone(false), release() {} })
   }
 
   know(group: readonly Member[]): void {

@@ -14,7 +14,7 @@ import { pick, randomStream, SECOND } from '../whole-node/plan.ts'
 export const BOUNDS_MS = {
   'crash loop': 3000,
   'crash loop on the same host': 3000,
-  'crash loop in containers': 3000,
+  'crash loop in containers': 20_000,
   'crash loop without a trace': 20_000,
   'full disk': 3000,
   'hung disk': 8000,
@@ -115,16 +115,17 @@ export async function runSickness(seed: number): Promise<Outcome> {
   await net.advance(2 * SECOND + randomInt(random, SECOND))
 
   const endAt = net.now + SICK_MS
+  const isSilent = sickness === 'crash loop in containers' || sickness === 'crash loop without a trace'
   const exit = ({ node }: Worker): void => {
     net.crash(node)
     if (sickness === 'crash loop without a trace') net.drop('tcp', [node]) // not even its connections close
-    if (sickness !== 'crash loop in containers' && sickness !== 'crash loop without a trace') return
+    if (!isSilent) return
     for (const protocol of ['udp', 'tcp'] as const) net.drop(protocol, undefined, [node])
   }
   /** The old release leaves or is killed while the new one is already crashing. */
   const crashLoop = async (): Promise<unknown> => {
     const loops = 1 + randomInt(random, 4)
-    const lifeMs = pick([sickness === 'crash loop without a trace' ? 100 : 20, 200, 200, 'ready'] as const, random)
+    const lifeMs = pick([isSilent ? 100 : 20, 200, 200, 'ready'] as const, random)
     const isKilled = randomInt(random, 2) === 0
     details.push(`${loops} workers that live until ${lifeMs}`)
     const loop = async (): Promise<void> => {

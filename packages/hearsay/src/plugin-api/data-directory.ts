@@ -24,13 +24,15 @@ const JOIN_ADVICE =
 /**
  * Ties the option `dataDir` to one cluster. `open()` resolves when the node has joined its cluster, and may use the
  * data. It rejects with `ERR_FOREIGN_CLUSTER` or `ERR_CLOSED`. Without a data directory, it resolves at once.
+ *
+ * `group()` returns an id that the running processes of the directory share, or an empty string.
  */
-export const dataDirectory: Plugin<{ open(): Promise<void> }> = {
+export const dataDirectory: Plugin<{ open(): Promise<void>; group(): string }> = {
   name: 'data-directory',
   isInternal: true,
   setup(context) {
     const { host, node, settings, clusterId } = context
-    if (settings.dataDir === undefined) return { open: () => Promise.resolve() }
+    if (settings.dataDir === undefined) return { open: () => Promise.resolve(), group: () => '' }
     const folder = host.files.resolve(settings.dataDir)
     const registry = new ProcessRegistry(context, folder)
     let stamping: ReturnType<typeof stampFolder> | undefined
@@ -59,7 +61,7 @@ export const dataDirectory: Plugin<{ open(): Promise<void> }> = {
       await (await stamping)?.()
       await registry.close()
     })
-    return { open: () => admitted }
+    return { open: () => admitted, group: () => registry.group }
   },
 }
 
@@ -67,6 +69,8 @@ export const dataDirectory: Plugin<{ open(): Promise<void> }> = {
 interface Registration {
   readonly address: string
   readonly instance: string
+  /** Copied from a running process, if there is one. A clone of the directory therefore gets another. */
+  readonly group: string
 }
 
 /**
@@ -79,6 +83,7 @@ interface Registration {
 class ProcessRegistry implements StartGate {
   finding: Finding | undefined
   slot = 0
+  group = ''
   readonly #context: Context
   readonly #dataDir: string
   readonly #folder: string
@@ -144,6 +149,7 @@ class ProcessRegistry implements StartGate {
 
   async #join(): Promise<Finding | undefined> {
     const others = await this.#others()
+    this.group = others[0]?.group ?? '' // a full disk may prevent the registration
     const addresses = others.map(({ address }) => address)
     const { failed } = await this.#context.node.join(addresses, { timeoutMs: RETRY.joinTimeoutMs })
     if (this.#mayRegister(others)) return undefined
@@ -165,7 +171,9 @@ class ProcessRegistry implements StartGate {
     }
     this.finding = undefined
     try {
-      if (!this.#mayRegister(await this.#others())) return false
+      const others = await this.#others()
+      if (!this.#mayRegister(others)) return false
+      this.group = others[0]?.group ?? node.instance
       // The address of an ended process must not count as this one's, even if the disk is too full to replace it.
       for (const slot of await this.#slots(false)) {
         await host.files.remove(`${this.#folder}/${slot}.address`)
@@ -178,6 +186,7 @@ class ProcessRegistry implements StartGate {
       await writeSecretJson(writer, `${this.#folder}/${this.slot}.address`, {
         address: node.address,
         instance: node.instance,
+        group: this.group,
       })
       return true
     } finally {

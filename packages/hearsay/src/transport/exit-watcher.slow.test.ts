@@ -11,25 +11,29 @@ async function watched(size: number, network: ClusterOptions = {}): Promise<MapC
 }
 
 describe.each([2, 4])('among %i members with a map', (size) => {
-  it.for(['refuses', 'goes silent'])('an exit is noticed at once if the address then %s', async (address) => {
+  it('an exit is noticed at once', async () => {
     const { net, members, failed } = await watched(size)
     await net.advance(500_000) // the idle connections have been replaced
     net.crash(members[1].node)
-    if (address === 'goes silent')
-      for (const kind of ['udp', 'tcp'] as const) net.drop(kind, undefined, [members[1].node])
     await net.advance(100)
     expect(failed).toEqual(Array(size - 1).fill('n1'))
   })
 
-  it.for(['alone', 'during a pause', 'with blocked TCP'])('a reset of all connections %s is no exit', async (when) => {
-    const { net, members, failed } = await watched(size)
-    const { node } = members[1]
-    if (when === 'with blocked TCP') net.drop('tcp', undefined, [node])
-    net.resetConnections(node)
-    if (when === 'during a pause') net.block(node, 3000)
-    await net.advance(10_000)
-    expect(failed).toEqual([])
-  })
+  it.for(['alone', 'during a pause', 'with blocked TCP', 'as the path slows', 'in an outage'])(
+    'a reset of all connections %s is no exit',
+    async (when) => {
+      const { net, members, failed } = await watched(size)
+      const { node } = members[1]
+      if (when === 'with blocked TCP') net.drop('tcp', undefined, [node])
+      if (when === 'as the path slows') net.addLatency(60)
+      net.resetConnections(node)
+      if (when === 'in an outage') net.setTimeout(net.drop('udp'), 2000)
+      if (when === 'in an outage') net.setTimeout(net.drop('tcp', [members[0].node]), 2000)
+      if (when === 'during a pause') net.block(node, 3000)
+      await net.advance(10_000)
+      expect(failed).toEqual([])
+    },
+  )
 
   it('resets on a link that loses 30% are no exit', async () => {
     const { net, members, failed } = await watched(size)
@@ -65,6 +69,16 @@ describe.each([2, 4])('among %i members with a map', (size) => {
     await net.advance(200)
     expect(failed).toEqual([])
   })
+})
+
+it('takes no idle connection that its acceptor closes for an exit, even behind a firewall that rejects', async () => {
+  let rule = (_from: string, _to: string): boolean => false
+  const { net, members, failed } = await watched(3, { plugins: [rejectingFirewall((from, to) => rule(from, to))] })
+  const [{ node: a }, { node: b }] = members
+  rule = (from, to) => from === a.address && to === b.address
+  net.drop('udp', [a], [b])
+  await net.advance(400_000)
+  expect(failed).toEqual([])
 })
 
 it('reports at once the loss of keys whose holders have all exited on other hosts', async () => {

@@ -1,9 +1,9 @@
 import { SocketBudget, type SocketLimits, UNAUTHENTICATED_LIMITS } from 'hearsay-common/io'
 import type { PeerId } from '../core/env.ts'
-import type { Socket, SocketListener } from '../host/network.ts'
+import type { Socket, SocketError, SocketListener } from '../host/network.ts'
 import { reportEviction, type TransportContext } from './context.ts'
 
-/** The only byte that the dialer of a watch sends (`w`). The acceptor sends it back when it has left gracefully. */
+/** The only byte that the dialer of a watch sends (`w`). The acceptor sends it back before it closes the connection itself. */
 export const WATCH_MARKER = 0x77
 /** The most members that a node watches. It learns of the others' exits from their watchers. */
 const MAX_WATCHES = 128
@@ -15,8 +15,11 @@ const MAX_AGE_MS = 3 * RENEW_MS
 /** The delay before the next dial, after one has failed or a proxy has closed several connections at once. */
 const RETRY_MS = 2000
 const MAX_QUICK_CLOSES = 3
-/** A check has `rounds` of `pings` each, to get through a lossy link. A round lasts two round trips, but at least `minMs`. */
-const CHECK = { rounds: 3, pings: 5, minMs: 15, maxMs: 500 } as const
+/**
+ * After a refusal, a check sends `rounds` of `pings` each, to get through a lossy link. A round lasts twice as long as the
+ * refusal took, but at least `minMs`.
+ */
+const CHECK = { rounds: 3, pings: 5, minMs: 15 } as const
 
 /** A watched member. */
 export interface Watched {
@@ -30,8 +33,6 @@ class Watch {
   socket: Socket | undefined
   dial: Socket | undefined
   openedAt = 0
-  /** The shortest time that a dial has taken. */
-  rttMs: number | undefined
   quickCloses = 0
   cancelDial: (() => void) | undefined
   cancelCheck: (() => void) | undefined
@@ -48,8 +49,8 @@ class Watch {
  * Notices within milliseconds that a member's process has exited, like JGroups' `FD_SOCK`. See docs/decisions/0005.
  *
  * It keeps an idle connection to the member, which the member's kernel closes when the process exits. A firewall cannot
- * reject that connection, because it carries no packet. A proxy can close it, so the member must then also fail to accept
- * a new connection, and to answer pings.
+ * reject that connection, because it carries no packet. A proxy can close it, so the member must then also refuse
+ * a new connection, and answer no ping. Silence is no evidence, because a slower path looks the same.
  */
 export class ExitWatcher {
   readonly #context: TransportContext
@@ -89,16 +90,17 @@ export class ExitWatcher {
   /** Handles another member's verdict. It stands in for the first sign if the process ended before this node reached it. */
   onVerdict(peer: PeerId): void {
     const watch = this.#watches.get(peer)
-    if (watch !== undefined && watch.socket === undefined) this.#check(watch)
+    if (watch !== undefined && watch.socket === undefined) this.#dial(watch, true)
   }
 
   /** Keeps an inbound connection open. It costs no memory, and says nothing about the cluster, so it needs no key. */
   accept(socket: Socket, remoteHost: string): SocketListener {
     const destroy = (): void => socket.destroy()
-    const cancel = this.#context.host.schedule(MAX_AGE_MS, destroy)
+    const dismiss = (): void => (socket.write(Uint8Array.of(WATCH_MARKER)), destroy())
+    const cancel = this.#context.host.schedule(MAX_AGE_MS, dismiss)
     const slot = this.#budget.add(
       remoteHost,
-      (reason) => (reportEviction(this.#context, remoteHost, reason), destroy()),
+      (reason) => (reportEviction(this.#context, remoteHost, reason), dismiss()),
     )
     const onClose = (): void => {
       cancel()
@@ -115,13 +117,18 @@ export class ExitWatcher {
     for (const socket of hasLeft ? this.#inbound : []) socket.write(Uint8Array.of(WATCH_MARKER))
   }
 
-  #dial(watch: Watch): void {
+  /** @param isSuspect - Whether there is a first sign of an exit, so that a refusal is the second. */
+  #dial(watch: Watch, isSuspect = false): void {
     const { host } = this.#context
     const startedAt = host.now()
     const previous = watch.dial
-    const onClose = (): void => {
-      if (socket === watch.dial) this.#dialLater(watch, RETRY_MS)
-      else if (socket === watch.socket) this.#onClosed(watch)
+    const onClose = (error?: SocketError): void => {
+      if (socket === watch.socket) this.#onClosed(watch)
+      if (socket !== watch.dial) return
+      this.#dialLater(watch, RETRY_MS)
+      if (isSuspect && error?.refused === true) this.#check(watch, host.now() - startedAt)
+      // An exiting process resets the connections that it has not accepted yet.
+      else if (isSuspect && ++watch.quickCloses <= MAX_QUICK_CLOSES) this.#dial(watch, true)
     }
     const socket: Socket = host.network.connect(watch.peer, {
       onConnect: () => {
@@ -130,14 +137,17 @@ export class ExitWatcher {
         watch.socket = socket
         watch.dial = undefined
         watch.openedAt = host.now()
-        watch.rttMs = Math.min(watch.rttMs ?? Infinity, watch.openedAt - startedAt)
         watch.cancelCheck?.()
         socket.write(Uint8Array.of(WATCH_MARKER))
         old?.destroy()
         this.#dialLater(watch, RENEW_MS)
       },
       onDrain() {},
-      onData: () => socket === watch.socket && this.unwatch(watch.peer),
+      onData: () => {
+        if (socket === watch.socket) this.#dialLater(watch, RETRY_MS)
+        if (socket === watch.socket) watch.socket = undefined
+        socket.destroy()
+      },
       onEnd: () => socket.destroy(),
       onClose,
     })
@@ -155,13 +165,13 @@ export class ExitWatcher {
     watch.socket = undefined
     watch.quickCloses = this.#context.host.now() - watch.openedAt < RETRY_MS ? watch.quickCloses + 1 : 0
     if (watch.quickCloses > MAX_QUICK_CLOSES) this.#dialLater(watch, RETRY_MS)
-    else this.#check(watch)
+    else this.#dial(watch, true)
   }
 
-  /** Reports an exit, unless the member accepts a connection or answers a ping. Only its kernel has to do the first. */
-  #check(watch: Watch): void {
+  /** Reports an exit, unless the member answers a ping. */
+  #check(watch: Watch, rttMs: number): void {
     const { host } = this.#context
-    const waitMs = Math.min(Math.max(CHECK.minMs, 2 * (watch.rttMs ?? CHECK.minMs)), CHECK.maxMs)
+    const waitMs = Math.max(CHECK.minMs, 2 * rttMs)
     let isOver = false
     const end = (): void => void (isOver = true)
     const step = (left: number): void => {
@@ -172,7 +182,6 @@ export class ExitWatcher {
     }
     watch.cancelCheck?.()
     watch.cancelCheck = end
-    this.#dial(watch)
     host.defer(() => step(CHECK.rounds))
   }
 }

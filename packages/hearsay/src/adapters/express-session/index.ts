@@ -452,7 +452,7 @@ export class SessionStore extends Store {
     const minTtlMs = (lifeMs + GRACE_MS + ttlMs) / 2
     if (Math.max(endsAt, this.#renewing.get(key) ?? -Infinity) + GRACE_MS - now >= minTtlMs) return
     const renewal = { type: OPERATIONS.renew, condition: CONDITIONS.always, ttlMs, argument: minTtlMs }
-    if (version === undefined || endsAt - now < lifeMs + BATCH_MS) return this.#sendRenewal(key, renewal)
+    if (version === undefined || endsAt - now < lifeMs + BATCH_MS) return this.#sendRenewal(key, renewal, version)
     if (this.#batch.size === 0) void this.#map.sleep(BATCH_MS).then(() => this.#sendBatch())
     // The renewal is conditional on the version, so that it cannot undo a later save that shortens the session.
     this.#batch.set(key, { ...renewal, condition: version, ttlMs: ttlMs - BATCH_MS })
@@ -463,16 +463,19 @@ export class SessionStore extends Store {
     this.#batch.clear()
   }
 
-  #sendRenewal(key: string, renewal: Operation): void {
+  /** @param version - The session's version. A repeated renewal needs it, so that it cannot undo a save in between. */
+  #sendRenewal(key: string, renewal: Operation, version?: number): void {
     const endsAt = this.#map.now() + renewal.ttlMs - GRACE_MS
     // A conditional renewal can undo no later save, so that save need not wait for it.
     const limits = { timeoutMs: MAX_TIMEOUT_MS, isUnordered: renewal.condition !== CONDITIONS.always }
-    const send = (ttlMs: number): Promise<unknown> =>
-      this.#map.change(key, { ...renewal, ttlMs }, limits).catch(async (error: HearsayError) => {
+    const send = (ttlMs: number, condition = renewal.condition): Promise<unknown> =>
+      this.#map.change(key, { ...renewal, ttlMs, condition }, limits).catch(async (error: HearsayError) => {
         if (error.code !== 'ERR_FILE') throw error
         await this.#map.sleep(DISK_RETRY_MS)
         const leftMs = Math.ceil(endsAt - this.#map.now())
-        return this.#renewing.get(key) === endsAt && leftMs > 0 && send(leftMs + GRACE_MS)
+        return (
+          this.#renewing.get(key) === endsAt && leftMs > 0 && version !== undefined && send(leftMs + GRACE_MS, version)
+        )
       })
     if (renewal.condition === CONDITIONS.always) this.#renewing.set(key, endsAt)
     send(renewal.ttlMs)

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { KEYS, type Member, start } from '../../../../../test/features/sharded-map/cluster.ts'
+import { slowStorage } from '../../../../../test/features/sharded-map/disks.ts'
 import { statsOf } from '../../../../../test/features/sharded-map/scale-downs.ts'
 import { bySize } from '../../../../../test/support/size.ts'
 import { RateLimitStore } from '../../adapters/express-rate-limit/index.ts'
@@ -423,6 +424,91 @@ describe('a disk', () => {
     expect([statsOf(sick.node).weight, new Set(codesOf(sick))]).toEqual([0, new Set(['ERR_DISK_FULL', 'ERR_FILE'])])
     servers.kill([0, 1])
     expect(await servers.keys(await servers.start([0, 1]))).toEqual(KEYS.slice(1))
+  })
+
+  it('that is full does not keep the last healthy server from stopping', async () => {
+    const servers = await filled(2)
+    const { net } = servers
+    servers.disk(1).fill()
+    await net.settle(servers.at(0).map.set('new', 'x'.repeat(1000)))
+    const startedAt = net.now
+    expect(await servers.stop([0])).toMatchObject([{ message: expect.stringContaining('the disk of n1 is failing') }])
+    expect(net.now - startedAt).toBeLessThan(3000)
+    await net.advance(5000)
+    const member = await servers.start([0])
+    expect([await servers.keys(servers.at(1)), member.warnings]).toEqual([KEYS, []])
+  })
+
+  it('that was full starts with a warning if the host that took its keys stays down', async () => {
+    const servers = await filled(2)
+    const repair = servers.disk(1).fill()
+    await servers.net.settle(servers.at(0).map.set('new', 'x'.repeat(1000)))
+    servers.kill([0, 1])
+    repair()
+    expect((await servers.start([1])).warnings).toContain('ERR_UNAVAILABLE')
+  })
+
+  it('that is full lets its workers go on without a host that has taken their keys and crashed', async () => {
+    const servers = new Servers(3)
+    const { net } = servers
+    const disk = new MemoryDisk()
+    await servers.launch(0)
+    await servers.write(await servers.start([1, 2], { disk }))
+    disk.fill()
+    await net.settle(Promise.all(KEYS.map((key) => servers.at(0).map.set(`new ${key}`, key))))
+    await net.advance(2000)
+    servers.kill([0])
+    expect(await servers.codeOf(servers.at(1).map.get('key-0', { timeoutMs: 40_000 }))).toBe('undefined')
+  })
+
+  it('that hangs is reported on a single server, where writes then fail and reads go on', async () => {
+    const servers = new Servers('one host')
+    const { net } = servers
+    let hang: Promise<void> | undefined
+    const plugins = [
+      slowStorage(
+        () => 1,
+        () => hang,
+      ),
+    ] as never
+    await servers.write(await servers.start([0, 1, 2], { plugins }))
+    hang = new Promise(() => {})
+    servers.kill([2])
+    await net.advance(35_000)
+    expect([await servers.keys(servers.at(0)), codesOf(servers.at(0))]).toEqual([KEYS, ['ERR_FILE']])
+    expect(await servers.codeOf(servers.at(0).map.delete('key-0'))).toBe('ERR_FILE')
+  })
+
+  it('that was full lets no repeated renewal lengthen a session that was shortened since', async () => {
+    const servers = await filled('one host')
+    const { net } = servers
+    const store = new SessionStore(servers.at(0).node.shardedMap('sessions'))
+    await net.settle(store.set('id', { cookie: { originalMaxAge: HOUR_MS } }))
+    await net.advance(120_000)
+    const repair = servers.disk(0).fail()
+    void store.set('other', {})
+    await net.advance(10)
+    await net.settle(store.get('id').then((session) => store.touch('id', session as object)))
+    repair()
+    await net.advance(2000)
+    await net.settle(store.set('id', { cookie: { originalMaxAge: 10_000 } }))
+    await net.advance(60_000)
+    expect(await net.settle(store.get('id'))).toBeNull()
+  })
+
+  it('that containers share makes them one host, so each key has a copy elsewhere', async () => {
+    const servers = new Servers(4)
+    for (const indexes of [
+      [0, 1],
+      [2, 3],
+    ]) {
+      const disk = new MemoryDisk()
+      for (const index of indexes) await servers.launch(index, { disk })
+    }
+    await servers.net.settle(Promise.all([0, 1, 2, 3].map((index) => servers.at(index).map.ready())))
+    await servers.write(servers.at(0))
+    servers.kill([2, 3])
+    expect(await servers.keys(servers.at(0))).toEqual(KEYS)
   })
 
   it('that keeps filling up takes keys ever less often', async () => {

@@ -93,7 +93,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     const { layer, register, backups, maxBytes, fatalBytes, storage } = options
     this.options = options
     this.#openedAt = host.elapsed()
-    if (register === undefined) ownership.waitForPeers() // with a quorum, a new member waits for its vote instead
+    if (register === undefined) ownership.waitForPeers(() => this.#replication.isMovingKeys) // with a quorum, a new member waits for its vote instead
     this.shards = this.#replication = layer.open(ownership, {
       instance: Number.parseInt(node.instance, 16),
       host: node.member(node.name)?.host ?? '',
@@ -116,8 +116,12 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     this.#opening?.catch(() => {}) // it is a finding, and `ready()` rejects
   }
 
-  /** Whether this node will own keys as soon as it has opened its copy on the disk. */
-  get isOpening(): boolean {
+  /** Whether this node has no keys only because of its disk. It takes them once it has opened that, or no other member does. */
+  get mayTakeKeys(): boolean {
+    return this.#isOpening || (this.#replication.failover.isActive && this.phase === 'open')
+  }
+
+  get #isOpening(): boolean {
     return this.#disk === 'opening' || this.#disk === 'full'
   }
 
@@ -158,6 +162,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     if (event.type === 'send-due') host.afterCallback(() => run(() => this.#replication.flush()))
     else if (event.type === 'failed') this.#onFailed(event.name, event.instance)
     else if (event.type === 'loss') this.#onLoss(event.members)
+    else if (event.type === 'gave-up') this.#onGaveUp(event.members)
     else if (event.type === 'rejected') this.plugin.countDrop('ERR_OUT_OF_RANGE')
     else if (event.type === 'overfull') this.#onOverfull()
     else if (event.type === 'failover') host.afterCallback(() => this.#onFailover())
@@ -191,19 +196,24 @@ export class Holder extends BaseRing<ShardedMapEvents> {
 
   /**
    * Reports the keys that this node could not hand over. Keys that are safe on the disk are left out if there was no
-   * other member to take them.
+   * other member to take them, unless a member with a sick disk makes it look as if there were.
    */
   override conclude(keys: readonly string[]): UnconfirmedState[] {
     const state = {
       ...this.reportKeys(keys, keys.length < MAX_REPORTED_KEYS ? '' : ' or more'),
       isOnDisk: this.#disk === 'open',
     }
-    return keys.length === 0 || (state.isOnDisk && state.reason === 'no-peer') ? [] : [state]
+    if (keys.length === 0) return []
+    if (!state.isOnDisk || state.reason !== 'no-peer') return [state]
+    const sick = this.#replication.sickMembers
+    if (sick.length === 0) return []
+    const problem = `its keys are only in this host's data directory, because the disk of ${listNames(sick)} is failing`
+    return [{ ...state, message: `${this.context.settings.subject}: ${problem}: start this host again soon` }]
   }
 
   override describeWait(): string {
     const busy = this.options.storage?.directory.busy
-    if (this.isOpening && this.context.ownership.hasJoined) return 'it has not opened its copy on the disk yet'
+    if (this.#isOpening && this.context.ownership.hasJoined) return 'it has not opened its copy on the disk yet'
     const failed = this.#replication.change.participants.find(
       ({ link }) => link.hasDiskFailed && !this.#replication.primary.isExcused(link),
     )
@@ -243,8 +253,9 @@ export class Holder extends BaseRing<ShardedMapEvents> {
       const message = `${settings.subject} does not fit: it uses ${bytes} bytes on this node, which is more than maxBytes`
       findings.push({ code: 'ERR_STORE_FULL', message, advice: FULL_ADVICE })
     }
-    if (this.#replication.failover.isActive) {
-      const message = `${settings.subject} keeps no keys on this node, because its disk is failing`
+    const { isActive, isHung } = this.#replication.failover
+    if (isActive || isHung) {
+      const message = `${settings.subject} stores no keys on this node, because its disk ${isHung ? 'hangs' : 'is failing'}`
       findings.push({ code: 'ERR_FILE', message, advice: 'free up space or repair the disk; no restart is needed' })
     }
     if (typeof this.#disk === 'object') {
@@ -344,6 +355,11 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     })
   }
 
+  #onGaveUp(members: readonly string[]): void {
+    const problem = `it starts without ${listNames(members)}, whose disks may have newer values: start them if they do`
+    this.context.warn('ERR_UNAVAILABLE', problem)
+  }
+
   #onOverfull(): void {
     this.plugin.countDrop('ERR_OUT_OF_RANGE')
     this.onFull('does not fit on its members, so its writes wait', 'add members, or raise maxBytes and the heap limit')
@@ -387,7 +403,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
   /** Warns when the map starts serving without the keys that are only on missing members' disks. */
   #reportAway(): void {
     const { awaited, restoredIn, hasUnavailable } = this.shards
-    if (hasUnavailable || restoredIn === undefined) return
+    if (hasUnavailable || restoredIn === undefined || this.#isOpening) return // this node may be bringing them back
     if (awaited.some(({ id }) => !this.#away.has(id)))
       this.context.warn(
         'ERR_UNAVAILABLE',

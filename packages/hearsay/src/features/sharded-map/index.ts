@@ -84,6 +84,7 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
       const watchExits = (): void => {
         for (const peer of maps.size > 0 ? replication.peers.neighbors : []) {
           const instance = replication.peers.instanceOf(peer) ?? 0
+          exited.delete(instance) // it was a false verdict
           context.membership.watchExit(peer, () => exited.set(instance, true))
         }
       }
@@ -144,7 +145,7 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
         const directory =
           dataDir === undefined || settings.requireQuorum || settings.weight === 0
             ? undefined
-            : new MapDirectory(context, monitor, dataDir, name, settings.subject)
+            : new MapDirectory(context, monitor, dataDir, name, settings.subject, () => data.group())
         const holder = rings.open(
           MAP_PREFIX + name,
           settings,

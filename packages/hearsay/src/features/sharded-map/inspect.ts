@@ -20,6 +20,7 @@ export function holdersOf({ participants }: RingDescription, key: string): strin
     id,
     instance: id,
     host,
+    group: '',
     backups,
     hasDisk: false,
   }))

@@ -32,6 +32,7 @@ export class MapDirectory implements Directory {
    * folder.
    */
   finding: Finding | undefined
+  readonly group: () => string
   readonly #context: Context
   readonly #monitor: DiskMonitor
   readonly #subject: string
@@ -42,11 +43,19 @@ export class MapDirectory implements Directory {
   #tasks: Promise<unknown> = Promise.resolve()
   #isClosed = false
 
-  constructor(context: Context, monitor: DiskMonitor, dataDir: string, name: string, subject: string) {
+  constructor(
+    context: Context,
+    monitor: DiskMonitor,
+    dataDir: string,
+    name: string,
+    subject: string,
+    group: () => string,
+  ) {
     const parent = `${context.host.files.resolve(dataDir)}/maps`
     // The folder's name includes a hash of the map's name. The name alone is not enough, because it may have characters
     // that a folder cannot have, or differ from another map's name only in case.
     const hash = toHex(sha256(encodeUtf8(name)).subarray(0, 4))
+    this.group = group
     this.#context = context
     this.#monitor = monitor
     this.#subject = subject

@@ -471,6 +471,16 @@ describe('the copies of a sharded map', () => {
   const valuesOn = async ({ map }: Member): Promise<Set<unknown>> =>
     new Set(await Promise.all(KEYS.map((key) => map.get(key))))
 
+  it('move to a new member, although another crashes in a loop that is faster than a handover', async () => {
+    const { net, members, add, all } = await start(3, {}, 1, { latency: 0.5, bandwidth: { bytesPerSecond: 500_000 } })
+    await all((key) => members[0].map.set(key, 'x'.repeat(30_000), { timeoutMs: 60_000 }))
+    const stop = net.setInterval(() => void add().then(({ node }) => net.setTimeout(() => net.crash(node), 1000)), 1200)
+    await net.advance(5000)
+    await net.settle((await add()).map.ready({ timeoutMs: 30_000 }))
+    expect((await net.settle(members[1].node.leave({ timeoutMs: 30_000 }))).unconfirmed).toEqual([])
+    stop()
+  })
+
   // regression: failed-start-destroys-ring-state
   it('survive a release that crashes as soon as it is ready', async () => {
     const { net, members, add, all } = await start(1)
@@ -603,6 +613,7 @@ describe('a faulty member of a sharded map', () => {
       instance: id,
       host: '',
       backups: 1,
+      group: '',
       hasDisk: false,
     }))
     const send = Reflect.get(Link.prototype, 'send')

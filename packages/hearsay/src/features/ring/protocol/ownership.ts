@@ -29,6 +29,8 @@ const MAX_POLL_MS = 1000
  * them forever, because the recorded version might be wrong.
  */
 const REORDER_MS = 1000
+/** How long a new member waits for busy peers. They may be unable to finish without it. */
+const MAX_BUSY_MS = 10_000
 const MAX_GENERATION = 0xffff_ffff
 /** A {@link History} is discarded when `rivals.length` exceeds the number of peers plus this value. */
 const MAX_HISTORY = 1024
@@ -80,6 +82,7 @@ class Peer {
   expectedUntil = 0
   /** Whether the peer will open the ring with a weight, once all members have answered it. */
   isWaiting = false
+  isBusy = false
   seen = 0
   /** The member versions that the peer has reported but this node has not seen yet. */
   missing: readonly MemberVersion[] = []
@@ -157,6 +160,8 @@ export class Ownership implements ShardOwnership {
   #isOpen = true
   /** Whether this node still tells its peers that it has the ring closed. See {@link waitForPeers}. */
   #isWaiting = false
+  #waitsForBusyUntil = 0
+  #isBusy: (() => boolean) | undefined
   #isConfirmed = false
   /** The peers that still hold some of this node's shards. */
   #holders: readonly Peer[] = []
@@ -339,13 +344,17 @@ export class Ownership implements ShardOwnership {
   }
 
   /**
-   * Keeps this node out of the ring until every member has answered it. Call it before the first {@link flush}.
+   * Keeps this node out of the ring until every member has answered it, and none is busy. Call it before the first
+   * {@link flush}.
    *
-   * A map needs all members of its ring to change its view. If processes keep starting and falling silent, and each of
-   * them entered the ring, the next one would be silent before the last had been declared failed.
+   * Each member that enters or drops out starts a map's view change again. In a crash loop, no view change would finish,
+   * either because a member is always silent, or because moving the keys takes longer than one round of the loop.
+   * @param isBusy - Returns whether new members should wait for this node.
    */
-  waitForPeers(): void {
+  waitForPeers(isBusy: () => boolean): void {
     this.#isWaiting = true
+    this.#isBusy = isBusy
+    this.#waitsForBusyUntil = this.#context.env.now() + MAX_BUSY_MS
   }
 
   setWeight(weight: number): void {
@@ -452,6 +461,7 @@ export class Ownership implements ShardOwnership {
         digest,
         left: [...this.#context.left.keys()],
         wantsReply,
+        isBusy: peer.candidate === undefined && this.#isBusy?.() === true,
       }
       this.#context.env.send(peer.id, status, isBrief ? 'datagram' : 'connection')
     }
@@ -495,6 +505,7 @@ export class Ownership implements ShardOwnership {
     if (isNew || held.size < peer.held.size) Object.assign(peer, NOT_WAITING) // progress restarts the timeout
     peer.isReplyDue ||= status.wantsReply || (isNew && (status.isOpen || peer.candidate !== undefined))
     peer.seen = status.seen
+    peer.isBusy = status.isOpen && status.isBusy
     peer.isWaiting = !status.isOpen && status.weight > 0
     if (peer.isWaiting) peer.expectedUntil = now + this.#timeoutMs
     for (const instance of status.left) this.#context.gone.set(instance, true)
@@ -620,7 +631,9 @@ export class Ownership implements ShardOwnership {
       if (hasConfirmed && !isHolder) {
         peer.deadline = Number.POSITIVE_INFINITY
         // The peers do not tell a member about their changes while it has the ring closed.
-        peer.pollAt = this.#isWaiting ? Math.min(peer.pollAt, now + MAX_POLL_MS) : Number.POSITIVE_INFINITY
+        peer.pollAt = this.#isWaiting
+          ? Math.min(peer.pollAt, now + (peer.isBusy ? MIN_POLL_MS : MAX_POLL_MS))
+          : Number.POSITIVE_INFINITY
         peer.isOverdue = false
         peer.pollMs = this.#isWaiting ? MAX_POLL_MS : MIN_POLL_MS
       } else {
@@ -629,6 +642,8 @@ export class Ownership implements ShardOwnership {
       }
     }
     this.#holders = holders
+    if (this.#isWaiting && now < this.#waitsForBusyUntil)
+      this.#isConfirmed &&= ![...this.#peers.values()].some(({ isBusy }) => isBusy)
     if (this.#isWaiting && this.#isConfirmed) {
       this.#isWaiting = false
       return this.#announce(this.#self, true) // the peers have confirmed only that the ring was closed
@@ -681,6 +696,15 @@ function hashOf({ instance, version }: MemberVersion): number {
 
 /** Returns the status to report for a ring that is not open on this member. */
 export function closedStatus(ring: string, version: number, seen: number): RingStatus {
-  const nothing = { weight: 0, claims: [], held: [], members: [], digest: 0, left: [], wantsReply: false }
+  const nothing = {
+    weight: 0,
+    claims: [],
+    held: [],
+    members: [],
+    digest: 0,
+    left: [],
+    wantsReply: false,
+    isBusy: false,
+  }
   return { tag: RING_TAGS.status, ring, isOpen: false, version, seen, ...nothing }
 }

@@ -51,6 +51,8 @@ export interface RingStatus {
   /** The instances that the sender most recently saw leave. The receiver may have missed these departures. */
   readonly left: readonly number[]
   readonly wantsReply: boolean
+  /** Whether the sender asks new members to wait, because it is moving a map's keys. */
+  readonly isBusy: boolean
 }
 
 /** The sender's load, in requests per second. */
@@ -108,6 +110,7 @@ export const RING_PROTOCOL: Protocol<RingMessage, RingEvent> = {
       digest: UINT,
       left: list(UINT, MAX_LEFT),
       wantsReply: FLAG,
+      isBusy: FLAG,
     }),
     [RING_TAGS.load]: record({ ring: TEXT, load: FLOAT }),
     [RING_TAGS.ping]: record({}),

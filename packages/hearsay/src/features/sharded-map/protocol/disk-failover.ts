@@ -1,7 +1,10 @@
 import type { Disk } from './disk.ts'
 
-/** How many ticks a batch may take before the disk counts as sick: about 1 s if it has failed, and 5 s if it hangs. */
-const PATIENCE = { failed: 12, hung: 62 } as const
+/**
+ * How many ticks a batch may take before the disk counts as sick: about 1 s if it has failed, and 5 s if it hangs. If
+ * no other host can take over, a hung disk gets 30 s, because writes then fail instead of waiting.
+ */
+const PATIENCE = { failed: 12, hung: 62, hungAlone: 375 } as const
 /**
  * For how many ticks a disk must work again before its member takes keys: 5 s at first, and up to 10 minutes if it keeps
  * failing. A disk that is nearly full would otherwise move the keys back and forth.
@@ -24,6 +27,7 @@ export interface FailoverOwner {
 export class DiskFailover {
   /** Whether this member must have a weight of 0. */
   isActive = false
+  isHung = false
   readonly #owner: FailoverOwner
   #backoff = 0
   #ticksLeft = 0
@@ -37,7 +41,10 @@ export class DiskFailover {
   onTick(disk: Disk): boolean {
     const { isActive } = this
     const owner = this.#owner
-    if (disk.waitedTicks >= PATIENCE.hung && owner.canFailOver()) disk.hasFailed = true
+    const isOverdue =
+      disk.waitedTicks >= PATIENCE.hung && (disk.waitedTicks >= PATIENCE.hungAlone || owner.canFailOver())
+    this.isHung = disk.hasFailed ? this.isHung : isOverdue
+    disk.hasFailed ||= isOverdue
     if (!isActive && disk.hasFailed && disk.waitedTicks >= PATIENCE.failed && owner.canFailOver()) {
       const isRelapse = owner.now() - this.#endedAt < 600_000
       this.#backoff = isRelapse ? Math.min(2 * this.#backoff, BACKOFF.max) : BACKOFF.min

@@ -55,6 +55,8 @@ export interface StoredCopy {
 
 /** The copies of a map in this node's data directory. */
 export interface Directory {
+  /** See `Replica.group`. */
+  group(): string
   /**
    * Passes each copy that is not in use to `Replication.adopt()`.
    * @param known - The ids of the copies to skip. The search adds those that it finds empty. It must lock a copy to look

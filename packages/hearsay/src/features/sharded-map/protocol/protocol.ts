@@ -54,6 +54,7 @@ export const REPLICATION_EVENTS = [
   'failover',
   'failed',
   'loss',
+  'gave-up',
 ] as const
 
 /** The events of the replication layer. */
@@ -74,6 +75,8 @@ type ReplicationChange =
   | { readonly type: 'failed'; readonly name: string; readonly instance: number }
   /** Some keys were only on these members, which are gone. */
   | { readonly type: 'loss'; readonly members: readonly string[] }
+  /** After a stop of all members, the map starts without the disks of these. */
+  | { readonly type: 'gave-up'; readonly members: readonly string[] }
 
 /** The protocol by which the holders of a map's shards exchange their copies and changes. */
 export const REPLICATION_PROTOCOL: Protocol<ReplicationBatch, ReplicationEvent> = {

@@ -20,7 +20,7 @@ import { type LinkRecord, PHASES, type Phase, readRecords } from './records.ts'
 import type { ReplicatedShards } from './replicated-shards.ts'
 import { type Change, Entry, isMark, MAX_TIME_US, type ShardCopy, type Stamp, USES, withIndex } from './shard-copy.ts'
 import { type OnCommit, type Shard, ShardTable } from './shard-table.ts'
-import { type Replica, View, type ViewMember } from './view.ts'
+import { isSameHost, type Replica, View, type ViewMember } from './view.ts'
 import { advance, TUNING, until, type Work } from './work.ts'
 
 /** How long a tombstone is kept. It is also how long deletions keep leaving tombstones after a member has failed. */
@@ -60,7 +60,7 @@ const MAX_SKEW_US = 365 * 86_400e6
 
 /** The services that {@link Replication} needs from its plugin. */
 export interface ReplicationOwner
-  extends Omit<Replica, 'id' | 'hasDisk'>,
+  extends Omit<Replica, 'id' | 'group' | 'hasDisk'>,
     Pick<PrimaryOwner, 'resolve'>,
     Pick<EvictionOwner, 'maxBytes' | 'favorsUsed'> {
   readonly instance: number
@@ -213,7 +213,7 @@ export class Replication implements ReplicatedShards {
     this.#nextId = nextId
     this.timerKey = nextId()
     this.#owner = owner
-    this.#self = { id: randomUint48(random), host: owner.host, backups: owner.backups, hasDisk: false }
+    this.#self = { id: randomUint48(random), host: owner.host, group: '', backups: owner.backups, hasDisk: false }
     this.#resets = ownership.resets
     this.#clockOffsetUs = openedAtUs - 1000 * elapsed()
     this.#maxClockOffsetUs = this.#clockOffsetUs + MAX_SKEW_US
@@ -242,7 +242,12 @@ export class Replication implements ReplicatedShards {
     })
     this.failover = new DiskFailover({
       canFailOver: () => this.canFailOver(),
-      hasOtherOwners: () => ownership.members.some(({ candidate: member }) => member.weight > 0),
+      // A member that is leaving counts too, so that it does not wait for a handover to this disk.
+      hasOtherOwners: () =>
+        ownership.members.some(({ peer, candidate: { weight } }) => {
+          const link = this.#links.get(peer)
+          return weight > 0 || (link?.hasDiskFailed === false && this.#storesElsewhere(link.participant?.replica))
+        }),
       now: () => env.now(),
     })
     this.#linkOwner = {
@@ -295,6 +300,18 @@ export class Replication implements ReplicatedShards {
     return this.#change.phase === 'settled' || (!this.#isHolder && this.#ownership.self.weight === 0)
   }
 
+  /** Whether this node has served before, and is now in a view change that can finish without a further member. */
+  get isMovingKeys(): boolean {
+    const canFinish = this.#ownership.placement.candidates.length > 0 && !this.isWaitingForDisks && !this.hasDiskFailed
+    return this.#settled !== undefined && this.#change.phase !== 'settled' && canFinish
+  }
+
+  /** The names of the members on other hosts whose disks have failed. */
+  get sickMembers(): string[] {
+    const isSick = (link: Link): boolean => link.hasDiskFailed && this.#storesElsewhere(link.participant?.replica)
+    return [...this.#links.values()].filter(isSick).map(({ name }) => name)
+  }
+
   get mayBeSplit(): boolean {
     return this.#owner.elapsed() < this.#tombstonesUntil || (this.awaited.length > 0 && !this.#owner.register)
   }
@@ -334,22 +351,24 @@ export class Replication implements ReplicatedShards {
     return this.#change.isBlocked ? 'unavailable' : this.primary.availabilityOf(id)
   }
 
-  /** Returns whether a member that is not on `host` keeps keys, and has a disk that works. */
-  canFailOver(host: string = this.#self.host): boolean {
+  /** Returns whether a member on another host than `sick` keeps keys, and has a disk that works. */
+  canFailOver(sick: Replica = this.#self): boolean {
     const { self, members } = this.#ownership
-    const canStore = (replica: Replica | undefined): boolean => replica?.hasDisk === true && replica.host !== host
-    if (self.weight > 0 && !this.hasDiskFailed && canStore(this.#self)) return true
+    if (self.weight > 0 && !this.hasDiskFailed && this.#storesElsewhere(this.#self, sick)) return true
     return members.some(({ peer, candidate: { weight } }) => {
       const link = this.#links.get(peer)
-      return weight > 0 && link?.hasDiskFailed === false && canStore(link.participant?.replica)
+      return weight > 0 && link?.hasDiskFailed === false && this.#storesElsewhere(link.participant?.replica, sick)
     })
+  }
+
+  #storesElsewhere(replica: Replica | undefined, sick: Replica = this.#self): boolean {
+    return replica?.hasDisk === true && !isSameHost(replica, sick)
   }
 
   failedDiskOf({ backups }: Shard): string | undefined {
     if (this.hasDiskFailed && !this.canFailOver()) return this.#ownership.self.name
     return backups.find(
-      (link) =>
-        link.hasDiskFailed && !this.primary.isExcused(link) && !this.canFailOver(link.participant?.replica.host),
+      (link) => link.hasDiskFailed && !this.primary.isExcused(link) && !this.canFailOver(link.participant?.replica),
     )?.name
   }
 
@@ -486,7 +505,7 @@ export class Replication implements ReplicatedShards {
     const clocks = { wallClock: () => this.#owner.wallClock(), time: () => this.time }
     const owner = { ...this.#linkOwner, ...clocks, id: this.#self.id }
     this.#disk = this.primary.disk = new Disk(copy, directory, this.local, owner)
-    this.#self = { ...this.#self, hasDisk: true }
+    this.#self = { ...this.#self, group: directory.group(), hasDisk: true }
     this.#learn(copy)
   }
 
@@ -605,7 +624,7 @@ export class Replication implements ReplicatedShards {
     // The owners that are waiting for this node's disk must learn in a new view change that they need not.
     if (this.hasDiskFailed && !hadDiskFailed && this.#isHolder && this.#ownership.self.weight === 0) this.#restart()
     let isActive = this.#change.phase !== 'settled' || this.awaited.length > 0
-    isActive ||= this.failover.isActive || this.#disk?.isWriting === true
+    isActive ||= this.failover.isActive || this.failover.isHung || this.#disk?.isWriting === true
     this.#isFull = this.local.bytes >= this.#owner.maxBytes()
     for (const link of this.#links.values()) {
       if (wasFull !== this.#isFull || hadDiskFailed !== this.#hadDiskFailed) link.notify()
@@ -837,6 +856,11 @@ export class Replication implements ReplicatedShards {
     }
     yield* until(() => this.#ownership.isConfirmed) // a member that has just returned may have the map open
     if (down.length > 0) {
+      this.#env.emit({
+        type: 'gave-up',
+        ring: this.#ownership.ring,
+        members: [...new Set(down.map(({ name }) => name))],
+      })
       this.#giveUp(down.map(({ id }) => id)) // so that the members which started later stop waiting too
       yield 0 // that has abandoned this view change
     }
@@ -866,7 +890,7 @@ export class Replication implements ReplicatedShards {
       if (!change.isBlocked) return true
       const unknown = members.map(({ name, instance, hasExited }) => {
         if (hasExited || this.#hasClosed({ instance, hasDisk: false })) this.#history.exited.add(instance)
-        return { ...candidate(name), id: instance, instance, host: '', backups: 0, hasDisk: false }
+        return { ...candidate(name), id: instance, instance, host: '', group: '', backups: 0, hasDisk: false }
       })
       this.#setAwaited(unknown.filter(({ id }) => !this.#history.exited.has(id)))
       if (this.awaited.length === 0) {
@@ -1053,7 +1077,7 @@ export class Replication implements ReplicatedShards {
     this.#disk?.onTick()
     if (this.#disk !== undefined && this.failover.onTick(this.#disk)) this.#emit('failover')
     const overdue = [...this.#deadlines].flatMap(([id, deadline]) => (deadline <= this.#env.now() ? id : []))
-    if (overdue.length > 0 && this.#change.phase === 'settled') this.#giveUp(overdue)
+    if (overdue.length > 0 && (this.#change.phase === 'settled' || this.hasDiskFailed)) this.#giveUp(overdue)
     if (++this.#ticks % 10 !== 0) return
     // Search the data directory again. A paused process that had a copy open may have exited since the last search.
     const isSearchDue = this.#ticks % SEARCH_TICKS[this.hasUnavailable ? 'unavailable' : 'later'] === 0
@@ -1068,6 +1092,7 @@ export class Replication implements ReplicatedShards {
   /** Gives up on members that have been silent for too long. Starts a view change, which tells the other members. */
   #giveUp(ids: readonly number[]): void {
     for (const id of ids) this.#history.timedOut.add(id)
+    if (this.#change.phase !== 'settled') for (const id of ids) this.#deadlines.delete(id) // or each tick would restart
     this.#restart()
   }
 
@@ -1121,7 +1146,7 @@ export class Replication implements ReplicatedShards {
     this.#timers.delete(kind)
   }
 
-  #emit(type: Exclude<ReplicationEvent['type'], 'failed' | 'loss'>): void {
+  #emit(type: Exclude<ReplicationEvent['type'], 'failed' | 'loss' | 'gave-up'>): void {
     this.#env.emit({ type, ring: this.#ownership.ring })
   }
 }

@@ -17,10 +17,17 @@ export interface Replica {
   readonly id: number
   /** The member's IP address. */
   readonly host: string
+  /** An id that the members with the same data directory share, or an empty string. */
+  readonly group: string
   /** The value of the member's option `backups`. */
   readonly backups: number
   /** Whether the member stores its copies on a disk, so that they outlast its process. */
   readonly hasDisk: boolean
+}
+
+/** Returns whether two members run on one host. Containers have an address each, but may share a data directory. */
+export function isSameHost(a: Replica, b: Replica): boolean {
+  return a.host === b.host || (a.group !== '' && a.group === b.group)
 }
 
 /** A member of a view. */
@@ -65,7 +72,7 @@ export class View implements Ballot {
       let bestDistance = -1
       for (const next of this.placement.candidates) {
         if (chosen.includes(next)) continue
-        const isOtherHost = chosen.every(({ host }) => host !== next.host)
+        const isOtherHost = chosen.every((holder) => !isSameHost(holder, next))
         const distance = Number(isOtherHost) + Number(isOtherHost && chosen.every(({ zone }) => zone !== next.zone))
         if (distance < bestDistance || (distance === bestDistance && !outranks(next, best as Candidate, shard)))
           continue
@@ -122,9 +129,9 @@ export class View implements Ballot {
 }
 
 /** The inverse of {@link readReplica}. */
-export function writeReplica(into: ByteWriter, { id, host, backups, hasDisk }: Replica): void {
+export function writeReplica(into: ByteWriter, { id, host, group, backups, hasDisk }: Replica): void {
   into.integer(id)
-  into.text(host)
+  into.text(`${host} ${group}`)
   into.integer(backups)
   into.integer(Number(hasDisk))
 }
@@ -132,8 +139,9 @@ export function writeReplica(into: ByteWriter, { id, host, backups, hasDisk }: R
 /** @throws {DecodeError} */
 export function readReplica(from: ByteReader): Replica {
   const id = from.integer('an id')
-  const host = from.text('a host')
-  if (host.length > 255) from.fail('a host is too long')
+  const place = from.text('a host')
+  if (place.length > 255) from.fail('a host is too long')
+  const [host = '', group = ''] = place.split(' ')
   const backups = from.integer('the number of backups', 0, MAX_BACKUPS)
-  return { id, host, backups, hasDisk: from.integer('a flag', 0, 1) === 1 }
+  return { id, host, group, backups, hasDisk: from.integer('a flag', 0, 1) === 1 }
 }
