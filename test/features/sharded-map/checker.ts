@@ -34,7 +34,12 @@ export function* mapViolations(history: MapHistory, faults: readonly Fault[], no
   for (const key of new Set(history.operations.map((operation) => operation.key))) {
     const operations = history.operations.filter((operation) => operation.key === key)
     const parts = [judge.stepsOf(operations), ...history.sides.map((side) => judge.stepsOn(side, operations))]
-    const operation = parts.map((steps) => findViolation<State, Step>(steps, null)?.operation).find(Boolean)
+    let operation: Operation | undefined
+    try {
+      operation = parts.map((steps) => findViolation<State, Step>(steps, null)?.operation).find(Boolean)
+    } catch (error) {
+      yield `${key}: ${String(error)}` // a failure of this seed, which lets the others run
+    }
     if (operation === undefined) continue
     const before = operations.filter(({ start }) => start <= (operation.end ?? now)).slice(-8)
     yield [`not linearizable: ${describe(operation)}, after`, ...before.map(describe)].join('\n  ')

@@ -21,6 +21,7 @@ const TTLS_MS = [40, 700, 4000, 20_000]
 const MAX_RUNNING = 4
 /** A key with this many operations in flight gets no more, because the checker's search is exponential in that number. */
 const MAX_PER_KEY = 7
+const OPEN_MS = 5000
 
 /** The settings of one process. */
 export interface WorkloadOptions {
@@ -101,7 +102,15 @@ export class MapWorkload {
     for (const { key, burst, swap } of inputs) {
       const isOnKey = (one: Operation): boolean =>
         one.key === key && this.#history.members[one.client]?.end === undefined
-      if ([...this.#history.running].filter(isOnKey).length >= MAX_PER_KEY) continue
+      // A killed client's write may still take effect, so it counts too for a while.
+      const isOpen = ({ key: other, client, end, start, input }: Operation): boolean =>
+        other === key &&
+        end === undefined &&
+        input.type !== 'get' &&
+        start > this.#now() - OPEN_MS &&
+        this.#history.members[client]?.end === 'killed'
+      const open = this.#history.operations.slice(-300).filter(isOpen)
+      if ([...this.#history.running].filter(isOnKey).length + open.length >= MAX_PER_KEY) continue
       const [first] = await Promise.all(burst.map((input) => this.#run(key, input)))
       if (first?.version !== undefined && swap !== undefined)
         await this.#run(key, { type: 'set', value: swap, if: first.version }, first)
