@@ -126,13 +126,10 @@ export abstract class BaseRing<
     try {
       if ((await this.waiters.wait(isDone, limits)) && !wasLeaving && (counters.served > 0 || ownership.isLarge))
         await this.waiters.wait(() => ownership.isReady, { signal: limits.signal, timeoutMs: ANNOUNCE_MS })
-      const timeoutMs = Math.min(ownership.expectsOwnerMs, deadline - host.now())
-      if (
-        timeoutMs > 0 &&
-        !this.isHandedOver &&
-        (await this.waiters.wait(() => !hasNoOwner(), { ...limits, timeoutMs }))
-      )
-        return await this.handOver({ ...limits, timeoutMs: Math.max(0, deadline - host.now()) }, phase)
+      const leftMs = (): number => Math.min(ownership.expectsOwnerMs, deadline - host.now())
+      while (leftMs() > 0 && !this.isHandedOver)
+        if (await this.waiters.wait(() => !hasNoOwner(), { ...limits, timeoutMs: Math.ceil(leftMs()) }))
+          return await this.handOver({ ...limits, timeoutMs: Math.max(0, deadline - host.now()) }, phase)
     } catch {
       // aborted or closed: the result says what remains
     }

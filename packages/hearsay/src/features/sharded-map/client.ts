@@ -305,7 +305,7 @@ export class MapClient {
       return this.#fail(request, this.#definite(request, new Error('this process was paused for too long')))
     const failsFast = request.groups.every((group) => group.every(({ options }) => options.failsFast))
     const isEmpty =
-      ownership.placement.candidates.length === 0 && ownership.isReady && hasQuorum() && !this.#holder.mayTakeKeys
+      ownership.placement.candidates.length === 0 && ownership.isReady && hasQuorum() && !this.#holder.expectsOwner
     const refusal = (failsFast ? this.checkReachable() : undefined) ?? (isEmpty ? emptyRing(context) : undefined)
     if (refusal !== undefined) return this.#fail(request, this.#definite(request, refusal))
     const member = ownership.hasJoined && !isCutOff ? this.#choose(request) : undefined
@@ -481,7 +481,7 @@ export class MapClient {
     const [asked] = request?.attempts ?? []
     if (asked === undefined) {
       if (!ownership.hasJoined) return this.#error('ERR_EMPTY_RING', NOT_JOINED)
-      if (ownership.placement.candidates.length === 0 && ownership.isReady && !this.#holder.mayTakeKeys)
+      if (ownership.placement.candidates.length === 0 && ownership.isReady && !this.#holder.expectsOwner)
         return this.#definite(request, emptyRing(context))
     }
     const obstacle = isCutOff ? NO_MAJORITY : 'its owner is unavailable, or the key is moving'

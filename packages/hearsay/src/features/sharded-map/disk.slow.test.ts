@@ -439,6 +439,17 @@ describe('a disk', () => {
     expect([await servers.keys(servers.at(1)), member.warnings]).toEqual([KEYS, []])
   })
 
+  it('that has just been repaired takes the keys of a server that leaves', async () => {
+    const servers = await filled(2)
+    const { net } = servers
+    const repair = servers.disk(1).fill()
+    await net.settle(servers.at(0).map.set('new', 'x'.repeat(1000)))
+    repair()
+    await net.until(() => !codesOf(servers.at(1)).includes('ERR_DISK_FULL'))
+    await net.advance(100)
+    expect([await servers.stop([0]), await servers.keys(servers.at(1))]).toEqual([[], KEYS])
+  })
+
   it('that was full starts with a warning if the host that took its keys stays down', async () => {
     const servers = await filled(2)
     const repair = servers.disk(1).fill()

@@ -116,9 +116,10 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     this.#opening?.catch(() => {}) // it is a finding, and `ready()` rejects
   }
 
-  /** Whether this node has no keys only because of its disk. It takes them once it has opened that, or no other member does. */
-  get mayTakeKeys(): boolean {
-    return this.#isOpening || (this.#replication.failover.isActive && this.phase === 'open')
+  /** Whether the map will soon have an owner if it has none: a member that is entering, or this one despite its disk. */
+  get expectsOwner(): boolean {
+    const mayReturn = this.#replication.failover.isActive && this.phase === 'open'
+    return this.#isOpening || mayReturn || this.context.ownership.hasWaitingOwner
   }
 
   get #isOpening(): boolean {

@@ -481,6 +481,21 @@ describe('the copies of a sharded map', () => {
     stop()
   })
 
+  it('wait for a successor that a silent member keeps out of the map, and so do the requests', async () => {
+    const { net, members, add, all } = await start(1)
+    const [old] = members
+    await all((key) => old.map.set(key, 1))
+    const other = await net.createNode({ join: old.node.address, plugins: [shardedMap()] })
+    await net.advance(2000)
+    net.setTimeout(net.drop('tcp', undefined, [other]), 25_000)
+    const next = await add()
+    await net.advance(1000)
+    const leaving = old.node.leave({ timeoutMs: 120_000 })
+    await net.advance(1000)
+    expect(await net.settle(old.map.get('key-0', { timeoutMs: 60_000 }))).toBe(1)
+    expect([(await net.settle(leaving)).unconfirmed, await net.settle(valuesOn(next))]).toEqual([[], new Set([1])])
+  })
+
   // regression: failed-start-destroys-ring-state
   it('survive a release that crashes as soon as it is ready', async () => {
     const { net, members, add, all } = await start(1)

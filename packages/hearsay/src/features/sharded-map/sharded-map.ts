@@ -300,7 +300,7 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     do {
       this.assertOpen()
       const { candidates } = ownership.placement
-      if (candidates.length === 0 && ownership.isReady && !this.holder.mayTakeKeys) throw emptyRing(context)
+      if (candidates.length === 0 && ownership.isReady && !this.holder.expectsOwner) throw emptyRing(context)
       const page = isInOrder ? combine(await Promise.all(candidates.map(({ name }) => ask(name)))) : undefined
       if (page !== undefined) return page
       await this.holder.nextChange({ signal, timeoutMs: SCAN_RETRY_MS })

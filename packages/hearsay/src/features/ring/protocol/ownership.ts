@@ -268,6 +268,11 @@ export class Ownership implements ShardOwnership {
     )
   }
 
+  /** Whether a peer will own keys as soon as it has entered the ring. See {@link waitForPeers}. */
+  get hasWaitingOwner(): boolean {
+    return [...this.#peers.values()].some(({ isWaiting }) => isWaiting)
+  }
+
   /** Whether the ring is closed, and has nothing more to send. */
   get isFinished(): boolean {
     return !this.#isOpen && this.#nextEventAt() === Number.POSITIVE_INFINITY

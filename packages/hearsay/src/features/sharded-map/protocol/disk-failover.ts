@@ -17,6 +17,8 @@ export interface FailoverOwner {
   canFailOver(): boolean
   /** Returns whether any other member keeps keys. */
   hasOtherOwners(): boolean
+  /** Returns whether a member on another host has a disk that works, even if it is leaving. */
+  hasOtherDisks(): boolean
   now(): number
 }
 
@@ -52,8 +54,18 @@ export class DiskFailover {
     }
     this.#ticksLeft = disk.hasFailed ? this.#backoff : this.#ticksLeft - 1
     if (isActive && this.#ticksLeft <= 0) this.#endedAt = owner.now()
-    // The last member keeps the keys even with a failed disk, because it can still serve reads and counts.
-    this.isActive &&= this.#ticksLeft > 0 && owner.hasOtherOwners()
+    this.isActive &&= this.#ticksLeft > 0
+    this.onMembers(disk)
     return this.isActive !== isActive
+  }
+
+  /**
+   * Takes the keys back if no other member keeps any. Even a failed disk allows reads and counts, but then a healthy
+   * member that is leaving must not wait for a handover to it. Returns whether {@link isActive} has changed.
+   */
+  onMembers({ hasFailed }: Disk): boolean {
+    if (!this.isActive || this.#owner.hasOtherOwners() || (hasFailed && this.#owner.hasOtherDisks())) return false
+    this.isActive = false
+    return true
   }
 }

@@ -242,12 +242,11 @@ export class Replication implements ReplicatedShards {
     })
     this.failover = new DiskFailover({
       canFailOver: () => this.canFailOver(),
-      // A member that is leaving counts too, so that it does not wait for a handover to this disk.
-      hasOtherOwners: () =>
-        ownership.members.some(({ peer, candidate: { weight } }) => {
-          const link = this.#links.get(peer)
-          return weight > 0 || (link?.hasDiskFailed === false && this.#storesElsewhere(link.participant?.replica))
-        }),
+      hasOtherOwners: () => ownership.members.some(({ candidate: member }) => member.weight > 0),
+      hasOtherDisks: () =>
+        [...this.#links.values()].some(
+          (link) => !link.hasDiskFailed && this.#storesElsewhere(link.participant?.replica),
+        ),
       now: () => env.now(),
     })
     this.#linkOwner = {
@@ -478,6 +477,8 @@ export class Replication implements ReplicatedShards {
     const { placement, resets, members } = this.#ownership
     const digest = this.#ownership.digest(this.#owner.instance)
     this.#wake()
+    // At once, so that the last owner hears of this successor before it concludes that it has none.
+    if (this.#disk !== undefined && this.failover.onMembers(this.#disk)) this.#emit('failover')
     if (resets !== this.#resets) this.#resign()
     this.#mayHaveMissedViews ||= resets !== this.#resets
     this.#resets = resets
