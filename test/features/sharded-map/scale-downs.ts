@@ -14,6 +14,8 @@ const MAX_BYTES = 200_000
 /** The time after which an overfilled map has shrunk. */
 const SHRINK_MS = 480 * SECOND
 const CLIENTS = 8
+/** Some seeds shrink the protocol's windows, so that it moves one shard per round trip. */
+const LEAVE_MS = 30 * SECOND
 
 /** Returns a plugin that gives a node a small heap. The map's default `maxBytes` is a fifth of it. */
 export function smallHeap(bytes: number): Plugin {
@@ -113,7 +115,7 @@ export async function runScaleDown(seed: number): Promise<[RunOutcome, operation
   const scaleDown = async (): Promise<void> => {
     const leaving = members.splice(survivors)
     const leave = async ({ node }: Member): Promise<unknown> =>
-      problems.push(...(await node.leave()).unconfirmed.map(({ message }) => message))
+      problems.push(...(await node.leave({ timeoutMs: LEAVE_MS })).unconfirmed.map(({ message }) => message))
     if (way === 'leave in turn') for (const member of leaving) await leave(member)
     else await Promise.all(leaving.map(leave))
   }

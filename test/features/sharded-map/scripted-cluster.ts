@@ -48,6 +48,7 @@ class Member implements ShardOwnership, RingPeer {
   readonly resets = 0
   readonly isConfirmed = true
   readonly isInTerm = true
+  readonly hasWaitingPeer = false
   readonly awaited = []
   readonly name: string
   readonly peer: PeerId

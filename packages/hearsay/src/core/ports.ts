@@ -203,6 +203,8 @@ export interface ShardOwnership {
    * continue without that peer.
    */
   checkConnection(peer: PeerId): void
+  /** Whether a member has opened the map, and is about to enter its ring. */
+  readonly hasWaitingPeer: boolean
 }
 
 /**

@@ -119,7 +119,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
   /** Whether the map will soon have an owner if it has none: a member that is entering, or this one despite its disk. */
   get expectsOwner(): boolean {
     const mayReturn = this.#replication.failover.isActive && this.phase === 'open'
-    return this.#isOpening || mayReturn || this.context.ownership.hasWaitingOwner
+    return this.#isOpening || mayReturn || this.context.ownership.hasWaitingPeer
   }
 
   get #isOpening(): boolean {

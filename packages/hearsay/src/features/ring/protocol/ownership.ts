@@ -80,7 +80,7 @@ class Peer {
    * has a quorum.
    */
   expectedUntil = 0
-  /** Whether the peer will open the ring with a weight, once all members have answered it. */
+  /** Whether the peer will open the ring once all members have answered it. */
   isWaiting = false
   isBusy = false
   seen = 0
@@ -264,12 +264,14 @@ export class Ownership implements ShardOwnership {
     const now = this.#context.env.now()
     return Math.max(
       0,
-      ...Array.from(this.#peers.values(), (peer) => (peer.candidate || peer.isWaiting ? peer.expectedUntil - now : 0)),
+      ...Array.from(this.#peers.values(), (peer) =>
+        peer.candidate ? peer.expectedUntil - now : peer.isWaiting ? MAX_POLL_MS : 0,
+      ),
     )
   }
 
-  /** Whether a peer will own keys as soon as it has entered the ring. See {@link waitForPeers}. */
-  get hasWaitingOwner(): boolean {
+  /** Whether a peer is about to enter the ring. See {@link waitForPeers}. */
+  get hasWaitingPeer(): boolean {
     return [...this.#peers.values()].some(({ isWaiting }) => isWaiting)
   }
 
@@ -466,7 +468,7 @@ export class Ownership implements ShardOwnership {
         digest,
         left: [...this.#context.left.keys()],
         wantsReply,
-        isBusy: peer.candidate === undefined && this.#isBusy?.() === true,
+        isBusy: this.#isWaiting || (isOpen && peer.candidate === undefined && this.#isBusy?.() === true),
       }
       this.#context.env.send(peer.id, status, isBrief ? 'datagram' : 'connection')
     }
@@ -511,8 +513,7 @@ export class Ownership implements ShardOwnership {
     peer.isReplyDue ||= status.wantsReply || (isNew && (status.isOpen || peer.candidate !== undefined))
     peer.seen = status.seen
     peer.isBusy = status.isOpen && status.isBusy
-    peer.isWaiting = !status.isOpen && status.weight > 0
-    if (peer.isWaiting) peer.expectedUntil = now + this.#timeoutMs
+    peer.isWaiting = !status.isOpen && status.isBusy
     for (const instance of status.left) this.#context.gone.set(instance, true)
     if (!status.isOpen) this.#awaitSuccessors(peer, status.members)
     if (status.seen > 0 || status.members.length > 0)

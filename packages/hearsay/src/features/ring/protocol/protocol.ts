@@ -51,7 +51,10 @@ export interface RingStatus {
   /** The instances that the sender most recently saw leave. The receiver may have missed these departures. */
   readonly left: readonly number[]
   readonly wantsReply: boolean
-  /** Whether the sender asks new members to wait, because it is moving a map's keys. */
+  /**
+   * With `isOpen`: whether the sender asks new members to wait, because it is moving a map's keys. Without it: whether
+   * the sender is such a new member, and waits to enter.
+   */
   readonly isBusy: boolean
 }
 

@@ -855,7 +855,8 @@ export class Replication implements ReplicatedShards {
       isDone = this.#env.now() >= since + waitMs() && !(isBusy && (isColdStart || mayBeOutdated))
       if (!isDone) yield* until(() => this.#ticks >= retryAt)
     }
-    yield* until(() => this.#ownership.isConfirmed) // a member that has just returned may have the map open
+    // A member that has just returned may have the map open. One that is about to enter may have the only copy on its disk.
+    yield* until(() => this.#ownership.isConfirmed && !(isColdStart && this.#ownership.hasWaitingPeer))
     if (down.length > 0) {
       this.#env.emit({
         type: 'gave-up',
