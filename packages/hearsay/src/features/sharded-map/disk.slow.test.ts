@@ -450,6 +450,38 @@ describe('a disk', () => {
     expect([await servers.stop([0]), await servers.keys(servers.at(1))]).toEqual([[], KEYS])
   })
 
+  it('that takes long to open keeps a server with an empty disk from serving the map empty', async () => {
+    const servers = await filled(2)
+    servers.kill([0, 1])
+    const { map } = await servers.launch(0, { disk: new MemoryDisk() })
+    let delayMs = 40_000
+    await servers.launch(1, {
+      plugins: [
+        slowStorage(
+          () => delayMs,
+          () => void (delayMs = 1),
+        ),
+      ] as never,
+    })
+    expect(await servers.net.settle(map.get('key-0', { timeoutMs: 50_000 }))).toBe('key-0')
+  })
+
+  it('that is full still lets its member see that a returning server is outdated', async () => {
+    const servers = await filled(3)
+    const { net } = servers
+    const { map } = servers.at(0)
+    servers.disk(0).fill()
+    await net.settle(Promise.all(KEYS.map((key) => map.set(`new ${key}`, key))))
+    servers.kill([2])
+    await net.advance(2000)
+    await net.settle(map.delete('key-0'))
+    servers.kill([1])
+    await servers.launch(2)
+    net.setTimeout(() => void servers.launch(1), 7000)
+    await net.advance(2000)
+    expect(await net.settle(map.get('key-0'))).toBeUndefined()
+  })
+
   it('that was full starts with a warning if the host that took its keys stays down', async () => {
     const servers = await filled(2)
     const repair = servers.disk(1).fill()

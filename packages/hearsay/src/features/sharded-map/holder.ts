@@ -112,6 +112,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
       hasQuorum,
       resolve: (...conflict) => this.#resolve(...conflict),
     })
+    if (storage === undefined) ownership.onPrepared()
     this.#opening = storage && this.#open(storage)
     this.#opening?.catch(() => {}) // it is a finding, and `ready()` rejects
   }
@@ -220,6 +221,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     )
     if (failed !== undefined) return `the disk of ${failed.link.name} is full or broken: repair it, or stop that member`
     if (!this.#replication.isWaitingForDisks) return super.describeWait()
+    if (this.context.ownership.hasWaitingPeer) return 'another member is still opening the map'
     return busy
       ? `a process that is not a member is using ${busy}`
       : 'it waits for missing members that may have its keys'
@@ -464,12 +466,13 @@ export class Holder extends BaseRing<ShardedMapEvents> {
   }
 
   async #open({ directory, admission }: NonNullable<HolderOptions['storage']>): Promise<void> {
+    const onPrepared = (): void => void (this.isStopped || this.context.run(() => this.context.ownership.onPrepared()))
     this.#disk = 'opening'
     try {
       await admission
       await directory.open(this.#replication, () => {
         this.#disk = 'full'
-        this.#scheduleProgress()
+        onPrepared()
       })
       this.#disk = 'open'
     } catch (error) {
@@ -478,6 +481,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
       throw this.#disk
     } finally {
       if (!this.isStopped) this.updateWeight()
+      onPrepared()
     }
   }
 

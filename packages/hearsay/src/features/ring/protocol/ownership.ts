@@ -160,6 +160,7 @@ export class Ownership implements ShardOwnership {
   #isOpen = true
   /** Whether this node still tells its peers that it has the ring closed. See {@link waitForPeers}. */
   #isWaiting = false
+  #isPrepared = false
   #waitsForBusyUntil = 0
   #isBusy: (() => boolean) | undefined
   #isConfirmed = false
@@ -351,8 +352,8 @@ export class Ownership implements ShardOwnership {
   }
 
   /**
-   * Keeps this node out of the ring until every member has answered it, and none is busy. Call it before the first
-   * {@link flush}.
+   * Keeps this node out of the ring until {@link onPrepared} was called, every member has answered it, and none is busy.
+   * Call it before the first {@link flush}.
    *
    * Each member that enters or drops out starts a map's view change again. In a crash loop, no view change would finish,
    * either because a member is always silent, or because moving the keys takes longer than one round of the loop.
@@ -362,6 +363,12 @@ export class Ownership implements ShardOwnership {
     this.#isWaiting = true
     this.#isBusy = isBusy
     this.#waitsForBusyUntil = this.#context.env.now() + MAX_BUSY_MS
+  }
+
+  /** Call it when this node knows what its disk has. A map that starts from the disks waits for that. */
+  onPrepared(): void {
+    this.#isPrepared = true
+    this.#review()
   }
 
   setWeight(weight: number): void {
@@ -648,6 +655,7 @@ export class Ownership implements ShardOwnership {
       }
     }
     this.#holders = holders
+    if (this.#isWaiting) this.#isConfirmed &&= this.#isPrepared
     if (this.#isWaiting && now < this.#waitsForBusyUntil)
       this.#isConfirmed &&= ![...this.#peers.values()].some(({ isBusy }) => isBusy)
     if (this.#isWaiting && this.#isConfirmed) {

@@ -726,9 +726,10 @@ export class Replication implements ReplicatedShards {
     yield* this.primary.restoreAll(history.cost)
     change.isRestored = true
     this.#emit('progress')
-    // A member does not wait for a full disk if it is alone, so that it can still serve reads, or if it holds no shard.
-    // If the history could not be stored, it must keep the earlier views, because their writes may not be on its disk.
-    const maySettle = disk === undefined || (yield* disk.record(history, this.isAlone || !isOwner))
+    // A member that is alone does not wait for a full disk, so that it can still serve reads. If the history could not
+    // be stored, the member must keep the earlier views, because their writes may not be on its disk. A member that holds
+    // no shard need do neither.
+    const maySettle = disk === undefined || (yield* disk.record(history, this.isAlone || !isOwner)) || !isOwner
     yield* change.finishPhase()
 
     if (maySettle) history.settle(view, awaited)
