@@ -96,6 +96,7 @@ class Judge {
     const during = (...kinds: Fault['kind'][]): boolean => this.#of(...kinds).some((fault) => overlap(fault, span))
     if (end === undefined) return exitedAt - start <= TIMEOUT_MS + CLOCK_MS || during('pause')
     if (code === undefined) return true
+    if (code === 'ERR_FILE') return during('no disk')
     if (code === 'ERR_CLOSED') return endedAt <= end
     const isUnavailable = code === 'ERR_UNAVAILABLE' || code === 'ERR_MEMBER_LOST'
     if (isUnavailable && setup.requireQuorum && this.#outages.some(({ from }) => from <= end)) return true
@@ -209,8 +210,11 @@ class Judge {
       (input.type === 'set' || (input.type === 'increment' && output === 1)) &&
       start + (input.ttlMs ?? Infinity) <= split.to
     // A client's expired write leaves no trace of its earlier ones either, so the other side's older change is the latest.
+    // That write can also be the last of all, if its client is on the same side.
     const hasVanished = (one: Operation): boolean =>
-      hasExpired(certain.findLast(({ client }) => client === one.client) as Operation)
+      [certain.findLast(({ client }) => client === one.client), certain.at(-1)].some((last) =>
+        hasExpired(last as Operation),
+      )
     const replaces = (later: Operation, one: Operation): boolean =>
       later.start > this.#latestEffect(one) + CLOCK_MS && (later.client === one.client || !hasVanished(later))
     const latest = changes.filter((one) => !certain.some((later) => replaces(later, one)))

@@ -25,6 +25,8 @@ const RECOVERY_MS = 120 * SECOND
 const TOGETHER_MS = 10 * SECOND
 /** Longer than the grace period, in which a starting cluster does not use its disks. */
 const QUIET_MS = 8 * SECOND
+/** The longest time until a member tries its failed disk again. */
+const RETRY_MS = 4 * SECOND
 /** More changes of a shard's owner than its version vector remembers. */
 const RESTARTS = 13
 
@@ -288,6 +290,8 @@ export async function runDisks(
     await net.sleep(waitMs())
     const stopped = randomInt(random, 2) === 0 ? someOf(running()) : []
     for (const worker of stopped) kill(worker)
+    if (running().every((worker) => worker.host === host))
+      faults.push({ kind: 'no disk', from: net.now, to: net.now + RETRY_MS })
     repair?.()
     await startAll(stopped)
     await recover()

@@ -47,8 +47,8 @@ export interface Member {
 
 /** An action of the harness, from its start until the members had recovered. */
 export interface Fault {
-  /** With `delay`, the members stay connected. With `minority`, some member has no quorum. */
-  readonly kind: 'crash' | 'pause' | 'partition' | 'minority' | 'delay' | 'reset'
+  /** With `delay`, the members stay connected. With `minority`, some member has no quorum. With `no disk`, no running host can store. */
+  readonly kind: 'crash' | 'pause' | 'partition' | 'minority' | 'delay' | 'reset' | 'no disk'
   /** The member that crashed or paused. */
   readonly client?: number
   readonly from: number

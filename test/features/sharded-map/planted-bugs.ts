@@ -37,9 +37,13 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
   'readiness before the copies exist': {
     verdict: /^(not linearizable|an operation failed)/, // the successors wait for the killed members' copies
     plant() {
-      const original = Object.getOwnPropertyDescriptor(Replication.prototype, 'isSettled') as PropertyDescriptor
-      Object.defineProperty(Replication.prototype, 'isSettled', { get: () => true })
-      return () => void Object.defineProperty(Replication.prototype, 'isSettled', original)
+      // A new member also waits for a running handover before it enters, which would hide the bug.
+      const { isSettled, isMovingKeys } = Object.getOwnPropertyDescriptors(Replication.prototype)
+      Object.defineProperties(Replication.prototype, {
+        isSettled: { get: () => true },
+        isMovingKeys: { get: () => false },
+      })
+      return () => void Object.defineProperties(Replication.prototype, { isSettled, isMovingKeys })
     },
   },
   'a write in a view that is not recorded': {

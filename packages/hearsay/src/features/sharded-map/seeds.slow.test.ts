@@ -4,6 +4,7 @@ import { runSeed } from '../../../../../test/features/sharded-map/run.ts'
 it.each([
   [1315, 'a leaving owner whose backup crashes does not blame its lease'],
   [474, 'a host with an empty disk waits for the members that are about to enter the map'],
+  [1094, 'a member with a full disk has every write for as long as it keeps a spare copy'],
   [1349, 'members that all stop with an empty map report no loss'],
   [1942, 'a key that an increment created leaves no trace once it has expired'],
   [2215, 'a write is not retried after a pause of a day'],

@@ -54,6 +54,8 @@ interface Batch {
   readonly sequence: number
   readonly records: ByteWriter
   readonly writes: SentWrite[]
+  /** The writes that wait only until the member has received them. */
+  receipts?: SentWrite[]
   copyBytes: number
   /** Whether the batch has only lazy writes. Such a batch and its acknowledgment wait for the next tick or message. */
   isLazy: boolean
@@ -159,6 +161,12 @@ export class Link {
     if (!this.#open.isLazy) this.#owner.wake()
   }
 
+  /** Like {@link send}, but the write counts as stored once the member has it in memory. */
+  sendUnstored(record: LinkRecord, write: SentWrite): void {
+    this.send(record)
+    if (this.#open !== undefined) (this.#open.receipts ??= []).push(write)
+  }
+
   /** Makes the next flush send a message. */
   notify(kind: number = BATCH_KINDS.plain): void {
     this.#due = Math.max(this.#due ?? kind, kind)
@@ -182,13 +190,14 @@ export class Link {
     else if (kind === BATCH_KINDS.probe || sequence > 0) this.notify()
     this.committed = Math.max(this.committed, header.committed)
     while (this.acknowledged < header.received && this.#unacknowledged[0] !== this.#open) {
-      const { records, copyBytes } = this.#unacknowledged.shift() as Batch
+      const { records, copyBytes, receipts } = this.#unacknowledged.shift() as Batch
       const { batches, bytes } = this.#sent
       if (batches > 0) this.#sent = { batches: batches - 1, bytes: bytes - records.length }
       this.acknowledged++
       this.backlog -= records.length
       this.#copyBytes -= copyBytes
       this.#stalledTicks = 0
+      if (receipts !== undefined) for (const write of receipts) write.onStored()
     }
     while ((this.#unstored.first?.sequence ?? Infinity) <= Math.min(header.stored, this.acknowledged)) {
       this.#stalledTicks = 0

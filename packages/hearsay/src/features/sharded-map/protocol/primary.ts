@@ -166,17 +166,18 @@ export class Primary {
     this.pending.bytes += Math.max(0, growth)
     this.busy.add(shard)
     const record = { type: 'change', shard: id, base, change } as const
-    for (const link of backups) {
-      const isExcused = this.isExcused(link)
-      awaited -= Number(isExcused)
-      link.send(record, isExcused ? undefined : write)
-    }
+    for (const link of backups)
+      if (this.isExcused(link)) link.sendUnstored(record, write)
+      else link.send(record, write)
     if (!isMark(change)) disk?.onChange(id, mode === 'lazy', record)
     if (disk?.isBehind(id) === true) disk.afterStored(onStored, mode === 'lazy')
     else onStored()
   }
 
-  /** Returns whether no write waits for a member, because its disk has failed and it holds no shard in this view. */
+  /**
+   * Returns whether no write waits for a member's disk, because that has failed and the member holds no shard in this view.
+   * Writes still wait until the member has them in memory, because it may serve its spare copies if the holders crash.
+   */
   isExcused({ hasDiskFailed, instance }: Link): boolean {
     return hasDiskFailed && this.view?.placement.candidates.every((holder) => holder.instance !== instance) === true
   }

@@ -597,6 +597,7 @@ export class Replication implements ReplicatedShards {
     const hasWrites = records.some(({ type }) => type === 'change')
     if (hasWrites && this.#disk !== undefined) this.#disk.afterStored(() => link.acknowledge(header, true), isLazy)
     else if (isNext) link.acknowledge(header, hasWrites)
+    if (hasWrites && this.hasDiskFailed) link.notify() // the owner may wait only for the receipt
     if (!this.#mustShed && this.#isNearlyFatal) this.#startShedding()
   }
 
