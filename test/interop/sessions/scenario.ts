@@ -199,6 +199,7 @@ export async function runScenario(backend: 'hearsay' | 'redis', rounds: number):
     await fill(false, async (user) => void loggedIn.push(user))
     evicted.byFlood = await countLoggedOut(loggedIn)
     const active = loggedIn.splice(-ACTIVE_USERS)
+    await get(`/remember?bytes=${ANONYMOUS.bytes}`, loggedIn[0]) // a map evicts large sessions long before small ones
     await sleep(1100) // Redis measures idleness in seconds
     await fill(true, (user) => countLoggedOut([user, ...active]).then((count) => void (evicted.active += count)))
     evicted.idle = await countLoggedOut(loggedIn)

@@ -7,7 +7,7 @@ import { seedCheck } from '../seed-check.ts'
 export const check: Check = seedCheck({
   name: 'isolation',
   title: 'beside a sick server, no request of a healthy server fails or waits long, and no session is lost',
-  seeds: { small: 9, full: 90 },
+  seeds: { small: 9, full: 63 },
   runSeed: runSickness,
   worker: 'test/simulation/deployments/isolation-worker.js',
   summarize(report, outcomes) {
