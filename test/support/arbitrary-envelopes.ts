@@ -457,6 +457,7 @@ export const envelopes: fc.Arbitrary<Envelope> = fc.oneof(
     seen: uint,
     held: few(uint),
     wantsReply: flag,
+    isBusy: flag,
     claims: few(fc.record({ shard: uint, generation: uint })),
     members: few(fc.record({ instance: uint, version: uint })),
     digest: uint,

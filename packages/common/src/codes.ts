@@ -260,7 +260,7 @@ export interface Codes {
    */
   ERR_MALFORMED: 'WireError'
   /**
-   * A sharded map cannot read its data directory, has lost its copy there, or has set a damaged copy aside under a name with `.damaged`.
+   * A sharded map cannot read its data directory, has lost its copy there, hands its keys to other members because its disk is failing, or has set a damaged copy aside under a name with `.damaged`.
    * Remedy: Check the disk and the permissions. Delete a damaged copy when you no longer need it, because it may contain sessions.
    */
   ERR_MAP_FILE: 'warning'
