@@ -464,7 +464,7 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
     const name = this.#directory.nameAt(peer)
     if (name === undefined || !this.#settings.swim.refusalEvidence || this.isClosed) return
     this.#transport.exits.watch(peer, {
-      ping: (onAck) => this.#layers.run(() => this.#swim.layer.ping(peer, onAck)),
+      ping: (onAck) => this.#layers.run(() => this.#swim.layer.pingExited(peer, onAck)),
       onExit: () => this.#layers.run(() => (onExit(), this.#swim.layer.declareExit(name))),
     })
   }

@@ -55,6 +55,7 @@ export class Prober {
   #rechecks: Map<number, PingTarget & { readonly transport: TransportKind }> | undefined
   /** The ack callbacks of recent {@link ping} calls, by sequence number. */
   #extraPings: BoundedMap<number, () => void> | undefined
+  #exitPings: BoundedMap<number, () => void> | undefined
   #ackPayload: (() => Uint8Array) | undefined
 
   constructor(
@@ -117,6 +118,14 @@ export class Prober {
     env.send(peer, paddedBytes === undefined ? ping : ({ ...ping, paddedBytes } as Ping), 'datagram')
   }
 
+  /** Like {@link ping}, for a member that seems to have exited. Other pings cannot displace its callback. */
+  pingExited(peer: PeerId, onAck: () => void): void {
+    const { env, node: sourceNode } = this.#context
+    const ping: Ping = { tag: SWIM_TAGS.ping, sequence: this.nextSequence(), node: '', source: env.self, sourceNode }
+    ;(this.#exitPings ??= new BoundedMap(MAX_EXIT_PINGS)).set(ping.sequence, onAck)
+    env.send(peer, ping, 'datagram')
+  }
+
   onPing(from: PeerId, ping: Ping): void {
     if (!this.#isAddressedToSelf(ping.node)) return
     const ack: Ack = { tag: SWIM_TAGS.ack, sequence: ping.sequence, payload: this.#ackPayload?.() ?? NO_PAYLOAD }
@@ -149,7 +158,8 @@ export class Prober {
       return
     }
     this.#relays.onAck(ack)
-    const onAck = this.#extraPings?.get(ack.sequence)
+    const onAck = this.#extraPings?.get(ack.sequence) ?? this.#exitPings?.get(ack.sequence)
+    this.#exitPings?.delete(ack.sequence)
     this.#extraPings?.delete(ack.sequence)
     onAck?.()
   }
@@ -541,5 +551,7 @@ const REFUSAL_GRACE = 0.2
 /** How many probe intervals to wait for the TCP ping that tests a failed stream. It allows for one lost packet. */
 const STREAM_RECHECK_PERIODS = 3
 /** The maximum number of {@link Prober.ping} calls that can await an ack at once. */
-const MAX_EXTRA_PINGS = 1024
+const MAX_EXTRA_PINGS = 32
+/** The same for {@link Prober.pingExited}. A proxy's restart can start a check of every watched member at once. */
+const MAX_EXIT_PINGS = 2048
 const NO_PAYLOAD = new Uint8Array(0)

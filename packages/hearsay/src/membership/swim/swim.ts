@@ -368,6 +368,11 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     this.#suspectIfExited(this.#context.table.findPeer(peer), false)
   }
 
+  /** Pings a member that seems to have exited. */
+  pingExited(peer: PeerId, onAck: () => void): void {
+    this.#prober.pingExited(peer, onAck)
+  }
+
   /** Declares a member dead at once, and tells all members. Call it when the member's process is known to have exited. */
   declareExit(node: string): void {
     const { table, areRecordsSigned, node: from } = this.#context
