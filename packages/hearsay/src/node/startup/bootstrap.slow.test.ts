@@ -250,6 +250,19 @@ describe('a cold start without one machine', () => {
     expect(restarted.map(aliveCount)).toEqual(restarted.map(() => size - 1))
   })
 
+  it('needs only the grace period if most of the snapshot and most machines have returned', async () => {
+    const net = dataNetwork()
+    const nodes = await startAll(net, 3, () => ({ join: ['n0', 'n1', 'n2'], snapshot: '/snapshot' }))
+    expect(await countReady(net, await restartWithout(net, nodes), 7000)).toBe(2)
+  })
+
+  it('waits 30 seconds if most of the snapshot has returned, but only one of three seeds', async () => {
+    const net = dataNetwork()
+    const nodes = await startAll(net, 5, () => ({ join: ['n0', 'n1', 'n2'], snapshot: '/snapshot' }))
+    const restarted = await restartWithout(net, nodes, 2)
+    expect([await countReady(net, restarted, 30_000), await countReady(net, restarted, 3000)]).toEqual([0, 3])
+  })
+
   it('waits only briefly for mute name servers after an outage', async () => {
     const net = dataNetwork()
     const nodes = await startAll(net, 3, () => ({ join: ['n0', 'n1', 'n2'], snapshot: '/snapshot' }))

@@ -203,13 +203,15 @@ export class Startup implements SeedWatcherOwner {
     const members = outcomes.filter(({ status }) => status === 'member')
     const responded = Number(isSeed) + members.length
     const hidden = outcomes.filter(mayHideCluster).length
-    const hasWaited = hidden === 0 || (hasTimedOut && !outcomes.some(({ status }) => status === 'locked'))
+    const isLocked = outcomes.some(({ status }) => status === 'locked')
+    const hasWaited = hidden === 0 || (hasTimedOut && !isLocked)
     const isLargerSide = responded >= Math.max(1, hidden) && this.#env.machines() > hidden
     const isOpen = hasWaited && ((isSeed && !hasQuorum) || isLargerSide)
     const chain = members.map(({ address }) => this.#waiting.get(address) ?? 1)
     const distance = isSeed || !isOpen ? 1 : 1 + Math.min(MAX_CHAIN, ...chain)
     const isInCycle = distance > Math.min(MAX_CHAIN, this.#env.liveCount())
-    const isRestart = former.size > 0 && this.#returned.size >= former.size / (hasWaited ? 2 : 1)
+    const isMajorityEnough = hasWaited || (isLargerSide && !isLocked)
+    const isRestart = former.size > 0 && this.#returned.size >= former.size / (isMajorityEnough ? 2 : 1)
     return { mayStart: isRestart || (isOpen && (isSeed || isInCycle)), distance }
   }
 
