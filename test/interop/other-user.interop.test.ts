@@ -100,10 +100,18 @@ describe('another OS user', () => {
   it('cannot plant a data directory, or a key in one', async () => {
     const dataDir = join(shared, 'planted-data')
     await asOtherUser(['mkdir', '-m', '700', dataDir])
-    await expect(createNode({ dataDir })).rejects.toThrow(`run "chown -R 0 ${dataDir}"`)
+    await expect(createNode({ dataDir })).rejects.toThrow(`belongs to user ${OTHER_USER}`)
     await asOtherUser(['touch', join(dataDir, 'key')])
     chownSync(dataDir, 0, 0)
     await expect(createNode({ dataDir })).rejects.toThrow(`belongs to user ${OTHER_USER}`)
+  })
+
+  // regression: advice-to-a-root-script-locks-the-service-out
+  it('keeps its data directory if a script that runs as root follows the advice', async () => {
+    const dataDir = join(shared, 'service-data')
+    await asOtherUser(['mkdir', '-m', '700', dataDir])
+    const message = await createNode({ dataDir }).then(String, (error: Error) => error.message)
+    expect(message.match(/"[^"]+"/g)).toEqual([`"sudo -u '#${OTHER_USER}'"`])
   })
 
   it('cannot plant a token directory, but root trusts one that it has given to a service', async () => {

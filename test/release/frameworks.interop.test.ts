@@ -1,11 +1,12 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { cpSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createNode } from 'hearsay'
 import { afterAll, describe, expect, it } from 'vitest'
 import { FRAMEWORKS_PAGE, NEST_TSCONFIG, PACKAGES, recipeFiles } from '../docs/recipes.ts'
+import { TestProcess } from '../support/child-process.ts'
 import { freePorts } from '../support/free-ports.ts'
 import { onExit } from '../support/on-exit.ts'
 import { waitUntil } from '../support/wait-until.ts'
@@ -105,5 +106,54 @@ describe.concurrent('a project made from the guide to frameworks', () => {
       )
     }
     expect(leaves, 'each old node has left gracefully').toBeGreaterThanOrEqual(3)
+  })
+})
+
+const COUNTER = `import { optionsFromEnv, sharedNode } from 'hearsay'
+import { shardedMap } from 'hearsay/plugins'
+const counts = sharedNode({ ...optionsFromEnv(), plugins: [shardedMap()] }, (node) => node.shardedMap('counts'))
+const count = async () => Response.json((await (await counts()).increment('visits', 1)).value)
+`
+const STANDALONE = [
+  {
+    name: 'next',
+    packages: PACKAGES.next,
+    route: ['app/count/route.js', `${COUNTER}export const dynamic = 'force-dynamic'\nexport const GET = count`],
+    output: ['.next/standalone', 'server.js'],
+  },
+  {
+    name: 'nitro',
+    packages: ['nitropack@2.14.0'],
+    route: ['routes/count.mjs', `${COUNTER}export default defineEventHandler(count)`],
+    output: ['.output', 'server/index.mjs'],
+  },
+] as const
+
+describe('a standalone build', () => {
+  // regression: next-standalone-output-cannot-open-a-data-directory
+  it.for(STANDALONE)('keeps a map through a kill: $name', async ({ name, packages, route, output }, context) => {
+    const project = new Project(join(root, `standalone-${name}`), process.execPath, report, signal)
+    const config = `${name}.config.mjs`
+    project.write(config, recipeFiles(FRAMEWORKS_PAGE, 'A data directory').get(config) as string)
+    project.write(route[0], route[1])
+    const library = await (tarballs ??= pack(['hearsay'], join(root, 'tarballs'), report, signal))
+    await project.install('--no-engine-strict', ...library, 'lmdb', ...packages)
+    await project.run('env', 'NEXT_TELEMETRY_DISABLED=1', name, 'build')
+    const image = join(root, `image-${name}`) // cannot see the project's packages
+    cpSync(join(project.folder, output[0]), image, { recursive: true, verbatimSymlinks: true })
+
+    for (const visits of ['1', '2']) {
+      const [port] = await freePorts(1)
+      const env = { HOST: '127.0.0.1', HOSTNAME: '127.0.0.1', PORT: String(port), HEARSAY_DATA_DIR: `${image}-data` }
+      const server = new TestProcess(process.execPath, [join(image, output[1])], env)
+      context.onTestFinished(() => server.kill())
+      let response: Response | undefined
+      await waitUntil('the server answers', async () => {
+        response = await fetch(`http://127.0.0.1:${port}/count`).catch(() => undefined)
+        return response !== undefined
+      })
+      expect(await response?.text(), server.output).toBe(visits)
+      await server.kill()
+    }
   })
 })

@@ -28,7 +28,7 @@ export const SHARDS: Readonly<Record<string, Shard>> = {
   processes: shard(
     2,
     `consul-applications federation partial-partition durability partition-healing minority-partition nat rotation
-    context diagnosis upgrade sessions single-server object-repair two-tables handlers`,
+    context diagnosis upgrade sessions single-server two-servers object-repair two-tables handlers`,
   ),
   'strong-store': shard(1, 'etcd incidents'),
   peers: shard(

@@ -526,7 +526,7 @@ export async function createAgent(options: AgentOptions = {}): Promise<Agent> {
   return startAgent(options, plugins, lock).catch(async (error: unknown) => {
     await lock?.close()
     if (dataDir === undefined || (error as HearsayError).code !== 'ERR_FOREIGN_CLUSTER') throw error
-    const advice = `to merge it into this cluster, run "find ${dataDir} -type f '(' -name cluster -o -name .cluster.json ')' -delete"; to discard it, run "rm -r ${dataDir}"`
+    const advice = `give this agent the same key, label and seeds as that cluster, or use another directory; to merge it into this cluster, run "find ${dataDir} -type f '(' -name cluster -o -name .cluster.json ')' -delete"`
     throw new HearsayError('ERR_FOREIGN_CLUSTER', `${dataDir} has the data of another cluster: ${advice}`, {
       cause: error,
     })

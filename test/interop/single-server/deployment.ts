@@ -9,6 +9,9 @@ import { type Address, APPLICATION, call } from './client.ts'
 import type { Settings } from './server-process.ts'
 import { Users } from './users.ts'
 
+/** The line that the first process prints. */
+export const CREATION_NOTICE: RegExp = /^hearsay: created the data directory .*\n/m
+
 /** The environment variables of a process. */
 export type Environment = Settings & Readonly<Record<`HEARSAY_${string}` | 'TMPDIR', string>>
 
@@ -107,10 +110,11 @@ export class Deployment {
     return (await this.spawn(launch)).untilReady()
   }
 
-  /** Stops a process, which must exit with 0 and must never have printed anything. */
+  /** Stops a process, which must exit with 0 and must have printed nothing but the creation of its directory. */
   async stopCleanly(server: Server, signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
     await server.stop(signal)
-    this.expect(server.ending === 0 && server.output === '', `${signal} ended with ${server.ending}: ${server.output}`)
+    const output = server.output.replace(CREATION_NOTICE, '')
+    this.expect(server.ending === 0 && output === '', `${signal} ended with ${server.ending}: ${output}`)
   }
 
   /** Expects that a process knows every session and every logout. It gets no second try. */

@@ -5,7 +5,7 @@ import { runProgram } from '../../support/run-program.ts'
 import { waitUntil } from '../../support/wait-until.ts'
 import { call, saveEntry, untilAnswer, writeEntry } from './client.ts'
 import { Containers } from './containers.ts'
-import type { Deployment, Launch, Server } from './deployment.ts'
+import { CREATION_NOTICE, type Deployment, type Launch, type Server } from './deployment.ts'
 
 const HOUR_MS = 3_600_000
 /** The only setting of a container, besides the data directory. */
@@ -81,7 +81,7 @@ function watched(command: (entry: string, plan: Plan) => Promise<string[]> | str
       await app.users.during([watcher.address], () => saveEntry(entry, watcher.address, app.users.cookie))
       await app.verify(watcher, `after save ${round}`)
     }
-    const output = watcher.output.replaceAll(app.folder, '')
+    const output = watcher.output.replace(CREATION_NOTICE, '').replaceAll(app.folder, '')
     app.expect(!/hearsay|ERR_/i.test(output), `the application has printed ${output}`)
   }
 }

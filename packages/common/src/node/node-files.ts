@@ -105,15 +105,19 @@ function toFileStatus(stats: Stats): FileStatus {
 /**
  * Creates a folder that only this user can access. An existing folder is left as it is. The parent folder must exist.
  * The parent is synced to disk, so that the new folder survives a power loss.
+ * @returns Whether this call has created the folder.
  */
-export async function createFolder(folder: string): Promise<void> {
+export async function createFolder(folder: string): Promise<boolean> {
   await assertMayWrite(folder)
+  let isNew = true
   await mkdir(folder, { mode: 0o700 }).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT')
       throw new HearsayError('ERR_NO_SUCH_FILE', `cannot create ${folder}: create its parent directory first`, {
         cause: error,
       })
     if (error.code !== 'EEXIST') throw error
+    isNew = false
   })
   await flushFolder(dirname(folder)).catch(() => {}) // if the parent is unreadable, this process did not create the folder
+  return isNew
 }

@@ -17,7 +17,8 @@ export function optionalDependencyError(name: string, feature: string, cause: un
     const text = `${feature} needs the optional package "${name}"; run: npm install ${name}`
     return new HearsayError('ERR_MISSING_DEPENDENCY', text, { cause })
   }
-  const text = `the package "${name}" failed to load on ${process.platform} ${process.arch}: ${message}`
+  const advice = 'install it on this platform, and include its binary packages in a standalone build'
+  const text = `the package "${name}" failed to load on ${process.platform} ${process.arch}: ${advice}: ${message}`
   return new HearsayError('ERR_UNSUPPORTED', text, { cause })
 }
 

@@ -174,8 +174,9 @@ export interface BaseNodeOptions {
    * The directory in which sharded maps are stored. The processes that share a data directory form one cluster, without
    * `join`. A process that cannot join the others is not ready.
    *
-   * The directory is created if it is missing, but its parent must exist. It must be on a local disk, belong to this
-   * user, and not be writable by other users. Requires the `lmdb` package. Default: none.
+   * Use an absolute path, because a relative one follows the working directory. A missing directory is created with a
+   * `.gitignore`, and its path goes to the `logger`, or else to standard error. Its parent must exist. It must be on a
+   * local disk, belong to this user, and not be writable by other users. Requires the `lmdb` package. Default: none.
    */
   readonly dataDir?: string | undefined
   /** The timing preset for the failure detector and gossip. Default: `'lan'`. */

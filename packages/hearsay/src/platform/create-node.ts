@@ -29,6 +29,7 @@ const CODES = [
   'ERR_BAD_OPTION',
   'ERR_MAP_FILE',
   'ERR_KEYS_LOST',
+  'ERR_STORE_FULL',
   'ERR_UNAVAILABLE',
   'ERR_DISK_FULL',
   'ERR_FILE',
@@ -37,8 +38,8 @@ const CODES = [
 
 /**
  * Returns a plugin that passes warnings to `process.emitWarning()`. It reports only the codes in `CODES`. Each code is
- * reported once, but a loss of keys is reported every time. The plugin stays silent if the application has a logger or
- * a `warning` listener.
+ * reported once, but lost and evicted keys are reported every time. The plugin stays silent if the application has a
+ * logger or a `warning` listener.
  */
 function processWarnings(): Plugin {
   return {
@@ -48,7 +49,7 @@ function processWarnings(): Plugin {
       const unreported = new Set(settings.logger === undefined ? CODES : [])
       const report = ({ code, message }: NodeWarning): void => {
         if (node.listenerCount('warning') > 0 || !unreported.has(code)) return
-        if (code !== 'ERR_KEYS_LOST') unreported.delete(code)
+        if (code !== 'ERR_KEYS_LOST' && code !== 'ERR_STORE_FULL') unreported.delete(code)
         process.emitWarning(`node ${node.name}: ${message}`, { type: 'HearsayWarning', code })
       }
       context.onEvent((event) => {
@@ -95,7 +96,7 @@ export async function openNode<const P extends readonly AnyPlugin[] = []>(
 ): Promise<HearsayNode<P>> {
   assertNotAborted(options.signal)
   const { plan, seeds, isKeyPrivate, ...checked } = checkNodeOptions(options)
-  const dataDir = options.dataDir === undefined ? undefined : await prepareDataDir(options.dataDir)
+  const dataDir = options.dataDir === undefined ? undefined : await prepareDataDir(options.dataDir, options.logger)
   const advertise = await (checked.advertise === undefined
     ? defaultAdvertiseAddress(checked.bind, seeds, options)
     : resolveAdvertiseAddress(checked.bind, checked.advertise))

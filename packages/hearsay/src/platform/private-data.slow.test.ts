@@ -1,11 +1,23 @@
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { join, relative } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { freePorts } from '../../../../test/support/free-ports.ts'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
+import { SessionStore } from '../adapters/express-session/index.ts'
 import type { HearsayNode } from '../assembly/plan-node.ts'
 import { shardedMap } from '../features/sharded-map/index.ts'
 import type { Plugin } from '../node/plugin.ts'
@@ -77,6 +89,18 @@ describe('a node without settings', () => {
     expect(stamps).toEqual([[]])
   })
 
+  // regression: full-map-logs-users-out-silently
+  it('prints that a full map logs users out', async () => {
+    const printed = captureWarnings()
+    await using node = await createNode({ plugins: [shardedMap()] })
+    const store = new SessionStore(node.shardedMap('sessions', { maxBytes: 500_000 }))
+    for (let user = 0; user < 1000; user++) {
+      await store.set(`id-${user}`, { cookie: {}, profile: 'x'.repeat(500) } as never)
+      await store.get(`id-${user}`)
+    }
+    await waitUntil('the eviction is printed', () => printed().includes('ERR_STORE_FULL'))
+  })
+
   // regression: lost-sessions-print-nothing
   it('prints every loss of keys', async () => {
     const printed = captureWarnings()
@@ -89,6 +113,33 @@ describe('a node without settings', () => {
     await other.close()
     for (const map of maps) expect(await map.size()).toBeLessThan(30)
     await waitUntil('both losses are printed', () => printed().filter((code) => code === 'ERR_KEYS_LOST').length === 2)
+  })
+})
+
+describe('a new data directory', () => {
+  // regression: two-pm2-apps-with-the-guides-data-directory-merge
+  it('is announced once, with its absolute path', async () => {
+    const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
+    const options = { dataDir: relative('.', dataDir) }
+    await Promise.all([start(options), start(options)])
+    expect(write.mock.calls).toEqual([[`hearsay: created the data directory ${realpathSync(dataDir)}\n`]])
+  })
+
+  it('is announced to the logger, if there is one', async () => {
+    const logger = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() }
+    const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
+    await start({ dataDir, logger })
+    expect(logger.info).toHaveBeenCalledWith({ path: realpathSync(dataDir) }, 'created the data directory')
+    expect(write).not.toHaveBeenCalled()
+  })
+
+  // regression: tailwind-scan-unlocks-the-data-directory
+  it('is ignored by Git, unlike a folder that existed before', async () => {
+    await Promise.all([start({ dataDir }), start({ dataDir: root })])
+    expect([readFileSync(join(dataDir, '.gitignore'), 'utf8'), existsSync(join(root, '.gitignore'))]).toEqual([
+      '*\n',
+      false,
+    ])
   })
 })
 

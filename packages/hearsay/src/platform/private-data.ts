@@ -6,9 +6,11 @@ import { join } from 'node:path'
 import { HearsayError } from 'hearsay-common'
 import { fileError, isDiskFailure, PRIVATE_FILE_MODE } from 'hearsay-common/io'
 import { createFolder, errorCode, flushFolder, NODE_FILES } from 'hearsay-common/node'
+import type { Logger } from '../node/api.ts'
 import type { Plugin } from '../node/plugin.ts'
 import { readJson } from '../plugin-api/json-file.ts'
 import { parseKey } from '../transport/keyring.ts'
+import { tryLog } from './lifecycle/problems.ts'
 import { CHECK_MS, privateFolder } from './local-peers.ts'
 import { loadLmdb } from './storage/lmdb-file.ts'
 
@@ -16,11 +18,18 @@ import { loadLmdb } from './storage/lmdb-file.ts'
  * Creates a data directory if it is missing. Returns its real path, so that a symbolic link cannot be redirected later.
  * @throws {HearsayError} `ERR_FILE` if another account could write to it; `ERR_MISSING_DEPENDENCY`; `ERR_NO_SUCH_FILE`.
  */
-export async function prepareDataDir(path: string): Promise<string> {
+export async function prepareDataDir(path: string, logger: Logger | undefined): Promise<string> {
   await loadLmdb('the option dataDir')
   try {
-    await createFolder(path)
+    const isNew = await createFolder(path)
     const folder = realpathSync(path)
+    if (isNew) {
+      // An application that expected its existing data would otherwise start empty without a word.
+      if (!tryLog(logger, 'info', { path: folder }, 'created the data directory'))
+        process.stderr.write(`hearsay: created the data directory ${folder}\n`)
+      // The directory will hold the key and the sessions. A failing disk is reported when the node registers.
+      await writeFile(join(folder, '.gitignore'), '*\n').catch(() => {})
+    }
     // Check the entries too. Another user may have created one before the directory's permissions were corrected.
     for (const name of ['', 'key', 'maps', 'processes']) assertPrivate(join(folder, name))
     // Make the key and the maps private again if a recursive chmod, as in some deploy scripts, has opened them to other
@@ -43,12 +52,18 @@ function assertPrivate(path: string): void {
   const user = process.geteuid?.()
   const stats = statSync(path, { throwIfNoEntry: false })
   if (user === undefined || stats === undefined || (stats.uid === user && (stats.mode & 0o022) === 0)) return
-  const [problem, command] =
+  // An owner other than root is probably the application's own account, which a chown would lock out.
+  const otherOwner =
+    stats.uid === 0
+      ? `if you trust its contents, and the application does not run as root, run "chown -R ${user} ${path}"`
+      : `run this process as that user, for example with "sudo -u '#${stats.uid}'"; change the owner only if the application has moved to another user`
+  const [problem, advice] =
     stats.uid === user
-      ? ['other users can write to it', `chmod -R go-w ${path}`]
-      : [`it belongs to user ${stats.uid}, and this process runs as user ${user}`, `chown -R ${user} ${path}`]
-  const advice = `if you trust its contents, run "${command}"; for a Docker or Kubernetes volume, set dataDir to a new subdirectory of the volume, and with fsGroup, set fsGroupChangePolicy to OnRootMismatch`
-  throw new HearsayError('ERR_FILE', `${path} cannot hold this node's data, because ${problem}: ${advice}`)
+      ? ['other users can write to it', `if you trust its contents, run "chmod -R go-w ${path}"`]
+      : [`it belongs to user ${stats.uid}, and this process runs as user ${user}`, otherOwner]
+  const volumes =
+    'for a Docker or Kubernetes volume, set dataDir to a new subdirectory of the volume, and with fsGroup, set fsGroupChangePolicy to OnRootMismatch'
+  throw new HearsayError('ERR_FILE', `${path} cannot hold this node's data, because ${problem}: ${advice}; ${volumes}`)
 }
 
 /**

@@ -183,8 +183,16 @@ describe('a data directory', () => {
     disk.writeFile('/data/version', '2\n')
     await expect(create()).rejects.toMatchObject({
       code: 'ERR_UNSUPPORTED',
-      message: expect.stringContaining('"rm -r /data"'),
+      message: expect.stringMatching(/upgrade hearsay, or use another directory$/),
     })
+  })
+
+  it('tells a script that lacks the key to use that key, and offers no way to delete the data', async () => {
+    const { start, create } = createHost()
+    await start({ key: keyOf(1) })
+    const message = await create().then(String, (error: Error) => error.message)
+    expect(message).toMatch(/another key: give this process the same key/)
+    expect(message).not.toContain('rm -r')
   })
 
   it('is optional', async () => {

@@ -38,7 +38,7 @@ export const dataDirectory: Plugin<{ open(): Promise<void>; group(): string }> =
     let stamping: ReturnType<typeof stampFolder> | undefined
     const check = (): void => {
       const version = Number(readJson(host.files, `${folder}/version`, VERSION))
-      const advice = `run that version again, or discard the data with "rm -r ${folder}"`
+      const advice = 'upgrade hearsay, or use another directory'
       if (version > VERSION)
         throw new HearsayError('ERR_UNSUPPORTED', `a newer version of hearsay has written ${folder}: ${advice}`)
       const replaced = clusterId.replacedSince(readStamp(context, folder) ?? clusterId.stamp)

@@ -151,8 +151,16 @@ describe('a map with a data directory', () => {
       await net.advance(20)
     }
     const unconfirmed = (await net.settle(Promise.all(leaves))).flatMap((result) => result.unconfirmed)
-    expect(unconfirmed).toMatchObject(leaves.map(() => ({ reason: 'timeout', isOnDisk: true })))
+    expect([unconfirmed, codesOf(servers.at(1)), codesOf(servers.at(2))]).toEqual([[], [], []])
     expect([await servers.keys(servers.at(0)), servers.losses]).toEqual([KEYS, 0])
+  })
+
+  it("says that the keys are on the disk if a host's last member runs out of time for its handover", async () => {
+    const servers = await filled(2, 2)
+    servers.net.block(servers.at(0).node, 1500)
+    const { unconfirmed } = await servers.net.settle(servers.at(1).node.leave({ timeoutMs: 500 }))
+    const message = expect.stringContaining("its keys are in this host's data directory")
+    expect(unconfirmed).toMatchObject([{ reason: 'timeout', isOnDisk: true, message }])
   })
 
   it('lets a surviving worker read the copies of those that were killed', async () => {

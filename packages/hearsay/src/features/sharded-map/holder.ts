@@ -197,8 +197,8 @@ export class Holder extends BaseRing<ShardedMapEvents> {
   }
 
   /**
-   * Reports the keys that this node could not hand over. Keys that are safe on the disk are left out if there was no
-   * other member to take them, unless a member with a sick disk makes it look as if there were.
+   * Reports the keys that this node could not hand over. Keys on the disk are reported only if the map keeps running
+   * on other hosts, and no member on this host remains to read them.
    */
   override conclude(keys: readonly string[]): UnconfirmedState[] {
     const state = {
@@ -206,10 +206,18 @@ export class Holder extends BaseRing<ShardedMapEvents> {
       isOnDisk: this.#disk === 'open',
     }
     if (keys.length === 0) return []
-    if (!state.isOnDisk || state.reason !== 'no-peer') return [state]
+    if (!state.isOnDisk) return [state]
+    const { membership } = this.plugin
     const sick = this.#replication.sickMembers
-    if (sick.length === 0) return []
-    const problem = `its keys are only in this host's data directory, because the disk of ${listNames(sick)} is failing`
+    const hasSuccessorOnHost = this.context.ownership.members.some(
+      ({ peer, candidate }) =>
+        candidate.weight > 0 && (membership.isSameHost(membership.self, peer) || this.#replication.isOnThisHost(peer)),
+    )
+    if (state.reason === 'no-peer' ? sick.length === 0 : hasSuccessorOnHost) return []
+    const problem =
+      state.reason === 'no-peer'
+        ? `its keys are only in this host's data directory, because the disk of ${listNames(sick)} is failing`
+        : "its keys are in this host's data directory, but the time ran out before other hosts had confirmed them all"
     return [{ ...state, message: `${this.context.settings.subject}: ${problem}: start this host again soon` }]
   }
 

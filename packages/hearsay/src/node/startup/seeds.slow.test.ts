@@ -1,5 +1,7 @@
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { GCounter } from '../../index.ts'
+import { VirtualHost } from '../../testing/virtual-host.ts'
+import type { Plugin } from '../plugin.ts'
 import { type DataNetwork, dataNetwork, type DataNode } from '../../../../../test/support/data-node.ts'
 
 /** The default pause tolerance and one probe interval. */
@@ -72,6 +74,39 @@ describe('a first node', () => {
     heal()
     await net.settle(a.ready())
     expect(aliveCount(a)).toBe(2)
+  })
+
+  it.for([
+    { cause: 'a slow name server', lookupMs: 6000, blockMs: 0, warnings: 1 },
+    { cause: 'its own blocked event loop', lookupMs: 5500, blockMs: 6000, warnings: 0 },
+  ])('gives $warnings warnings about DNS for $cause', async ({ lookupMs, blockMs, warnings }) => {
+    const net = dataNetwork()
+    const resolve = vi.spyOn(VirtualHost.prototype, 'resolve').mockImplementation(function (this: VirtualHost) {
+      return new Promise((done) => this.schedule(lookupMs, () => done([this.network.self])))
+    })
+    onTestFinished(() => resolve.mockRestore())
+    const node = await net.createNode({ join: 'seed' })
+    const seen = watch(node)
+    await net.advance(10)
+    net.block(node, blockMs)
+    await net.advance(7000)
+    expect(seen.warnings.filter((warning) => warning.includes('DNS'))).toHaveLength(warnings)
+  })
+
+  it('does not blame DNS if it is slow to list the processes of its data directory', async () => {
+    const net = dataNetwork()
+    const track = vi.spyOn(VirtualHost.prototype, 'track').mockImplementation((work) => work) // lets virtual time pass
+    onTestFinished(() => track.mockRestore())
+    const slowDisk: Plugin = {
+      name: 'slow-disk',
+      setup({ host, membership }) {
+        membership.addSeeds({ text: '/data', find: () => new Promise((done) => host.schedule(6000, () => done([]))) })
+        return {}
+      },
+    }
+    const seen = watch(await net.createNode({ plugins: [slowDisk] }))
+    await net.advance(7000)
+    expect(seen.warnings.filter((warning) => warning.startsWith('ERR_DISCOVERY'))).toEqual([])
   })
 
   it('does not start a cluster if it is not one of its seeds', async () => {

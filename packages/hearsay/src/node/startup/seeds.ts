@@ -287,6 +287,10 @@ export class Seeds {
     const { text } = source
     const startup = this.#startup as Startup
     const failures: Outcome[] = []
+    const slow = (peer: string, advice: string): NodeWarning => {
+      const message = `the seed ${peer} has not been resolved after ${SLOW_LOOKUP_MS} ms; ${advice}`
+      return { code: 'ERR_DISCOVERY', message, peer }
+    }
     const fail = (address: string, status: Outcome['status'], reason: string, message: string): [] => {
       if (purpose === 'join' && !this.#isStopped) this.#context.warn({ code: 'ERR_DISCOVERY', message, peer: address })
       failures.push({ address, status, reason })
@@ -294,7 +298,9 @@ export class Seeds {
     }
     const resolve = async ({ host, port }: HostPort): Promise<string[]> => {
       const name = formatHostPort(host, port)
-      const peers = await this.#share(name, name, () => this.#host.network.resolve(host, port)).catch((error) => {
+      const peers = await this.#share(name, slow(name, 'check the DNS server'), () =>
+        this.#host.network.resolve(host, port),
+      ).catch((error) => {
         const message = `the seed ${name} cannot be resolved: ${errorMessage(error)}; check the name and the DNS server`
         return fail(name, error?.code === 'ENOTFOUND' ? 'absent' : 'silent', 'cannot be resolved', message)
       })
@@ -302,7 +308,9 @@ export class Seeds {
       startup.seeds.onAddresses(addresses, purpose)
       return addresses
     }
-    const hosts = await this.#share(`source ${text}`, text, () => this.#host.track(source.find())).catch((error) =>
+    // The other sources list this host's processes. They are slow only if the process is busy, or the disk is.
+    const warning = seed < this.#context.settings.join.length ? slow(text, 'check that source') : undefined
+    const hosts = await this.#share(`source ${text}`, warning, () => this.#host.track(source.find())).catch((error) =>
       fail(text, 'silent', 'discovery failed', errorMessage(error)),
     )
     const addresses = (await Promise.all(hosts.slice(0, MAX_ADDRESSES).map(resolve))).flat()
@@ -311,14 +319,17 @@ export class Seeds {
     startup.seeds.onLookup(seed, { addresses, failures })
   }
 
-  #share<T>(key: string, seed: string, start: () => Promise<T>): Promise<T> {
+  /** Runs a lookup, unless it is running already. Warns if it is slow, apart from the time that this process is paused. */
+  #share<T>(key: string, ifSlow: NodeWarning | undefined, start: () => Promise<T>): Promise<T> {
     const running = this.#lookups.get(key) as Promise<T> | undefined
     if (running !== undefined) return running
-    const message = `the seed ${seed} has not been resolved after ${SLOW_LOOKUP_MS} ms; check the DNS server`
-    const cancelWarning = this.#host.schedule(
-      SLOW_LOOKUP_MS,
-      () => this.#isStopped || this.#context.warn({ code: 'ERR_DISCOVERY', message, peer: seed }),
-    )
+    const deadline = this.#host.now() + SLOW_LOOKUP_MS
+    const check = (): void => {
+      const leftMs = deadline - this.#host.now()
+      if (leftMs >= 1) cancelWarning = this.#host.schedule(leftMs, check)
+      else if (ifSlow !== undefined && !this.#isStopped) this.#context.warn(ifSlow)
+    }
+    let cancelWarning = this.#host.schedule(SLOW_LOOKUP_MS, check)
     const lookup = start().finally(() => {
       cancelWarning()
       this.#lookups.delete(key)

@@ -149,6 +149,15 @@ describe('handleShutdown()', () => {
     expect(report.mock.calls).toEqual([[`afterLeave did not finish in time: ${advice}`]])
   })
 
+  it('does not blame kill_timeout if a request has hit the default limit of 7 seconds', async () => {
+    for (const [name, value] of Object.entries({ pm_id: '0', kill_timeout: '30000' })) vi.stubEnv(name, value)
+    const shutdown = new Shutdown(await virtualNetwork().createNode(), { server: [] })
+    vi.spyOn(shutdown.servers, 'close').mockResolvedValue(['GET /report'])
+    const report = vi.spyOn(shutdown.problems, 'report').mockImplementation(() => {})
+    await shutdown.drain()
+    expect(report.mock.calls).toEqual([[expect.stringContaining('set timeoutMs to give requests more than 7000 ms')]])
+  })
+
   it('keeps its handlers if the node closes without a leave, because the other steps remain', async () => {
     const net = virtualNetwork()
     const listeners = process.listenerCount('SIGINT')

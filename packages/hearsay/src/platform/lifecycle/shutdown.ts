@@ -196,7 +196,9 @@ export class Shutdown {
     )
     const unfinished = await closing
     if (unfinished[0] !== undefined) {
-      const advice = `${this.#lifecycle.timeoutAdvice} to give requests more than ${this.#limitMs('servers')} ms, and end each response even if its client has gone`
+      const limitMs = this.#limitMs('servers')
+      const remedy = limitMs < DEADLINES.servers * timeoutMs ? 'set timeoutMs' : this.#lifecycle.timeoutAdvice
+      const advice = `${remedy} to give requests more than ${limitMs} ms, and end each response even if its client has gone`
       problems.report(
         `${plural(unfinished.length, 'request')} did not finish in time, such as ${unfinished[0]}: ${advice}`,
       )
