@@ -9,7 +9,7 @@ import {
   type ReplicatedStore,
   type StoreInfo,
 } from 'hearsay'
-import { isVisitor, nearest } from 'hearsay-common'
+import { didYouMean, isVisitor } from 'hearsay-common'
 import { resolveCodec } from 'hearsay/plugin-api'
 import type { StoreApi } from 'hearsay/plugins'
 import { assertMayWrite, surveyStores } from './diagnosis/inventory.ts'
@@ -283,7 +283,7 @@ export class AgentStores {
 
   #notFound(name: string, isSynced: boolean): RequestError {
     const known = [...this.#opened].flatMap(([other, { isProvisional }]) => (isProvisional ? [] : other))
-    const hint = known.length === 0 ? '' : `; did you mean "${nearest(name, known)}"?`
+    const hint = didYouMean(name, known)
     if (isSynced) return new RequestError(404, 'ERR_NOT_FOUND', `store "${name}" not found on any member${hint}`)
     const problem = 'the agent has not joined its cluster, or some members did not respond'
     return new RequestError(504, 'ERR_UNAVAILABLE', `store "${name}" is not on this agent, and ${problem}${hint}`)

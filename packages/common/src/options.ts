@@ -1,6 +1,6 @@
 import { HearsayError } from './error-classes.ts'
 import { badOption, checkString } from './errors.ts'
-import { nearest } from './text.ts'
+import { didYouMean } from './text.ts'
 import type { Overrides } from './overrides.ts'
 import { hasLoneSurrogate, utf8Length } from './utf8.ts'
 
@@ -243,12 +243,8 @@ export function checkNoOptions(plugin: string, given: readonly unknown[], target
 }
 
 function describeUnknown(owner: string, name: string, known: readonly string[]): string {
-  const suggestion =
-    known.find((option) => option === SYNONYMS[name]) ??
-    nearest(name, known, Math.max(2, Math.ceil(name.length / 2))) ??
-    known.find((option) => option.startsWith(name))
+  const hint = didYouMean(known.find((option) => option === SYNONYMS[name]) ?? name, known, '.')
   const kind = owner === '' ? 'option' : `${owner} option`
-  const hint = suggestion === undefined ? '.' : `; did you mean "${suggestion}"?`
   return `unknown ${kind} "${name}"${hint} Valid names: ${known.join(', ')}`
 }
 

@@ -29,19 +29,31 @@ export function plural(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`
 }
 
-/** Returns the known name with the smallest edit distance to `name`. The first one wins a tie. */
-export function nearest(name: string, known: readonly string[], maxDistance: number = Infinity): string | undefined {
+/**
+ * Returns the known name that `name` most likely misspells or abbreviates, or `undefined` if no name is similar. A
+ * misspelling changes less than 40% of the characters, or only their order. Case is ignored. The first name wins a tie.
+ */
+export function nearest(name: string, known: readonly string[]): string | undefined {
+  const typed = name.toLowerCase()
+  const sorted = (text: string): string => text.split('').sort().join('')
   let best: string | undefined
-  let bestDistance = maxDistance + 1
+  let bestDistance = Infinity
   for (const candidate of known) {
-    if (name.length - candidate.length >= bestDistance) continue // a peer can send a very long name
-    const distance = editDistance(name, candidate)
-    if (distance < bestDistance) {
+    if (typed.length > 2 * candidate.length) continue // a peer can send a very long name
+    const other = candidate.toLowerCase()
+    const distance = Math.min(editDistance(typed, other), sorted(typed) === sorted(other) ? 1 : Infinity)
+    if (distance < Math.min(bestDistance, 0.4 * Math.max(typed.length, other.length))) {
       best = candidate
       bestDistance = distance
     }
   }
-  return best
+  return best ?? known.find((candidate) => typed.length > 2 && candidate.toLowerCase().startsWith(typed))
+}
+
+/** Returns `; did you mean "NAME"?` for the {@link nearest} known name, or `otherwise` if no name is similar. */
+export function didYouMean(name: string, known: readonly string[], otherwise = ''): string {
+  const guess = nearest(name, known)
+  return guess === undefined ? otherwise : `; did you mean "${guess}"?`
 }
 
 /** Computes the Levenshtein distance one row at a time. */

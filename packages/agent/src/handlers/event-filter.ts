@@ -1,5 +1,5 @@
 import { HearsayError } from 'hearsay'
-import { nearest } from 'hearsay-common'
+import { didYouMean } from 'hearsay-common'
 import { MEMBER_EVENTS, type HandlerEvent } from './handler-event.ts'
 
 /** Returns whether an event should be passed to a handler. */
@@ -19,8 +19,8 @@ export function eventFilter(text: string): EventFilter {
 function parseFilter(text: string): EventFilter {
   const [, kind = '', name = ''] = /^(user|query):(.*)$/s.exec(text) ?? [text, text]
   if (!KINDS.some((known) => known === kind)) {
-    const advice = `did you mean "${nearest(kind, KINDS)}"? Valid events: ${KINDS.join(', ')}, user:NAME and query:NAME`
-    throw new HearsayError('ERR_BAD_OPTION', `unknown handler event "${text}"; ${advice}`)
+    const advice = `Valid events: ${KINDS.join(', ')}, user:NAME and query:NAME`
+    throw new HearsayError('ERR_BAD_OPTION', `unknown handler event "${text}"${didYouMean(kind, KINDS, '.')} ${advice}`)
   }
   return (trigger) => kind === '*' || (trigger.event === kind && (name === '' || eventName(trigger) === name))
 }

@@ -192,7 +192,7 @@ function noRouteMessage({ method, url }: Route, routes: readonly Route[]): strin
   )
   const matches = routes.filter((route) => suffix(route.url) === closest)
   const guess = matches.find((route) => route.method === method) ?? matches[0]
-  return `no route for ${method} ${path}; did you mean ${guess?.method} ${guess?.url}?`
+  return `no route for ${method} ${path}${guess === undefined ? '' : `; did you mean ${guess.method} ${guess.url}?`}`
 }
 
 /** HTTP status codes by error code. */

@@ -1,4 +1,4 @@
-import { nearest } from 'hearsay-common'
+import { didYouMean } from 'hearsay-common'
 import * as v from 'valibot'
 import { RequestError } from './request-error.ts'
 
@@ -43,7 +43,7 @@ function describe(issue: v.GenericIssue, fields: readonly string[]): string {
 
 function describeUnknownField(name: string, fields: readonly string[]): string {
   if (fields.length === 0) return 'unknown field; this request has no fields'
-  return `unknown field; did you mean "${nearest(name.slice(0, MAX_QUOTED), fields)}"? Valid fields: ${fields.join(', ')}`
+  return `unknown field${didYouMean(name.slice(0, MAX_QUOTED), fields, '.')} Valid fields: ${fields.join(', ')}`
 }
 
 function requirementOf({ type, expected, requirement }: v.GenericIssue): string {

@@ -77,7 +77,7 @@ function checkUnknown(
     if (hasSidecar || !isEmpty(value)) reject(`Invalid ${what}: hearsay does not support "${key}"`)
   } else if (source === 'file' && !IGNORED.test(name)) {
     const guess = names.get(nearest(name, [...names.keys()]) ?? '')?.replace(/Ms$/, '')
-    reject(`Invalid ${what}: unknown key "${key}"; did you mean "${guess}"?`)
+    reject(`Invalid ${what}: unknown key "${key}"${guess === undefined ? '' : `; did you mean "${guess}"?`}`)
   }
 }
 

@@ -1,4 +1,4 @@
-import { nearest, parseDuration } from '../text.ts'
+import { didYouMean, parseDuration } from '../text.ts'
 import type { Setting } from './settings.ts'
 
 /**
@@ -69,8 +69,7 @@ export function splitList(text: string): string[] {
 
 /** Returns the error message for an unknown key, with a suggestion and the valid keys. */
 export function unknownKeyMessage(key: string, known: readonly string[]): string {
-  const guess = nearest(key, known)
-  return `unknown key "${key}"${guess === undefined ? '' : `; did you mean "${guess}"?`} Valid keys: ${known.join(', ')}`
+  return `unknown key "${key}"${didYouMean(key, known, '.')} Valid keys: ${known.join(', ')}`
 }
 
 function parsePair(text: string, origin: string): [string, string] {
@@ -115,10 +114,9 @@ export function listOf<T extends string>(
 }
 
 function rejectValue({ origin }: SourcedValue, key: string, value: string, known: readonly string[]): never {
-  const guess = nearest(value, known) ?? known[0]
   throw new ConfigError(
     origin,
-    `${key} is ${JSON.stringify(value)}, but must be one of ${known.join(', ')}; did you mean "${guess}"?`,
+    `${key} is ${JSON.stringify(value)}, but must be one of ${known.join(', ')}${didYouMean(value, known)}`,
   )
 }
 
@@ -146,10 +144,9 @@ export function coerceSettings(
   const read = ([key, text]: [string, string]): [string, number | boolean | string] => {
     const example = known.get(key)
     if (example === undefined) {
-      throw new ConfigError(
-        setting.origin,
-        `unknown setting "${key}"; did you mean "${nearest(key, [...known.keys()])}"?`,
-      )
+      const names = [...known.keys()]
+      const advice = didYouMean(key, names, `. Valid settings: ${names.join(', ')}`)
+      throw new ConfigError(setting.origin, `unknown setting "${key}"${advice}`)
     }
     if (typeof example === 'string') return [key, text]
     if (typeof example === 'boolean') return [key, parseSwitch(text, `${setting.origin}: ${key}`)]

@@ -36,9 +36,14 @@ function splitVariable({ kind }: Setting, text: string): readonly string[] {
  */
 export function unknownVariableWarnings(variables: readonly string[], environment: Environment): string[] {
   const known = [...variables, ...OTHER_VARIABLES]
+  const withoutPrefix = (name: string): string => name.replace(/^HEARSAY_/, '')
   return Object.keys(environment)
     .filter((name) => name.startsWith('HEARSAY_') && !known.includes(name) && !/_(?:SERVICE|PORT)(?:_|$)/.test(name))
-    .map((name) => `unknown environment variable ${name}; did you mean ${nearest(name, known)}?`)
+    .map((name) => {
+      // The shared prefix would make any two short names look similar.
+      const guess = nearest(withoutPrefix(name), known.map(withoutPrefix))
+      return `unknown environment variable ${name}${guess === undefined ? '' : `; did you mean HEARSAY_${guess}?`}`
+    })
 }
 
 /** The environment variables used by the CLI client, the lab and the project's tests. */

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import { Command, Option } from 'commander'
-import { errorMessage, nearest } from 'hearsay-common'
+import { didYouMean, errorMessage } from 'hearsay-common'
 import type { ConsulRequestOptions } from '../agent-client.ts'
 import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
 import { CliError, EXIT } from '../exit-codes.ts'
@@ -116,9 +116,11 @@ export function maintCommand(): Command {
 async function requireInstance(options: ClientOptions, id: string): Promise<void> {
   const ids = Object.keys((await createContext(options).client.consul('/v1/agent/services')).json<object>())
   if (ids.includes(id)) return
-  const guess = ids.length === 0 ? '' : `Did you mean "${nearest(id, ids)}"? `
-  const advice = `${guess}To change an instance on another node, run the command there or pass --http`
-  throw new CliError(EXIT.notFound, `this agent has no instance with the id "${id}". ${advice}`)
+  const advice = 'To change an instance on another node, run the command there or pass --http'
+  throw new CliError(
+    EXIT.notFound,
+    `this agent has no instance with the id "${id}"${didYouMean(id, ids, '.')} ${advice}`,
+  )
 }
 
 async function change(

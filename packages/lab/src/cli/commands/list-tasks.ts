@@ -1,5 +1,5 @@
 import { CliError, EXIT, Output, outputMode } from 'hearsay-agent/internal'
-import { nearest } from 'hearsay-common'
+import { didYouMean } from 'hearsay-common'
 import { type SweepTask, tasks } from '../../sweep/index.ts'
 
 /** Lists the sweep tasks, or the parameters and results of one task. */
@@ -18,11 +18,11 @@ export function listTasks(name: string | undefined, isJson: boolean): void {
 function requireTask(name: string): SweepTask {
   const task = tasks.find((candidate) => candidate.name === name)
   if (task !== undefined) return task
-  const guess = nearest(
-    name,
-    tasks.map((known) => known.name),
+  const names = tasks.map((known) => known.name)
+  throw new CliError(
+    EXIT.notFound,
+    `unknown task "${name}"${didYouMean(name, names, `. Valid names: ${names.join(', ')}`)}`,
   )
-  throw new CliError(EXIT.notFound, `unknown task "${name}"; did you mean "${guess}"?`)
 }
 
 function describe({ name, description, parameters, results }: SweepTask): object {

@@ -9,7 +9,7 @@ import {
   ProgressBar,
   untilInterrupted,
 } from 'hearsay-agent/internal'
-import { nearest } from 'hearsay-common'
+import { didYouMean } from 'hearsay-common'
 import { ExperimentPool } from '../../experiments/experiment-pool.ts'
 import {
   allPassed,
@@ -129,9 +129,7 @@ export function chooseExperiments(
 function find(all: readonly Experiment[], id: string): Experiment {
   const found = all.find((experiment) => experiment.id === id)
   if (found !== undefined) return found
-  const guess = nearest(
-    id,
-    all.map((experiment) => experiment.id),
-  )
-  throw new CliError(EXIT.usage, `unknown experiment "${id}"${guess === undefined ? '' : `; did you mean "${guess}"?`}`)
+  const ids = all.map((experiment) => experiment.id)
+  const advice = didYouMean(id, ids, '. "hearsay-lab experiment list" shows all names')
+  throw new CliError(EXIT.usage, `unknown experiment "${id}"${advice}`)
 }

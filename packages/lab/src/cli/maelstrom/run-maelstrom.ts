@@ -1,5 +1,5 @@
 import { CliError, EXIT } from 'hearsay-agent/internal'
-import { nearest } from 'hearsay-common'
+import { didYouMean } from 'hearsay-common'
 import type { LagEvent } from 'hearsay/core'
 import { TimerDriver } from 'hearsay/unstable/node'
 import {
@@ -30,8 +30,7 @@ function requireWorkload(workload: string): WorkloadName {
     throw new CliError(EXIT.refused, `the workload ${workload} is not supported: ${reason}`)
   }
   const names = Object.keys(WORKLOADS)
-  const guess = nearest(workload, names)
-  const hint = guess === undefined ? '' : `; did you mean "${guess}"?`
+  const hint = didYouMean(workload, names, '.')
   throw new CliError(EXIT.usage, `unknown workload "${workload}"${hint} Available workloads: ${names.join(', ')}`)
 }
 

@@ -15,13 +15,15 @@ export function rejectUnknownFields(input: object, known: readonly string[], pat
     ?.slice(0, MAX_SHOWN)
   if (unknown === undefined) return
   const field = path === undefined ? unknown : `${path}.${unknown}`
-  const suggestion = nearest(unknown, known)
-  throw new RangeError(`${field}: unknown field; did you mean ${suggestion}? Valid fields: ${known.join(', ')}`)
+  const guess = nearest(unknown, known)
+  const hint = guess === undefined ? '.' : `; did you mean ${guess}?`
+  throw new RangeError(`${field}: unknown field${hint} Valid fields: ${known.join(', ')}`)
 }
 
 /** Returns `value` if it is one of `known`. @throws RangeError whose message starts with the field's path */
 export function oneOf<T extends string>(value: unknown, known: readonly T[], field: string): T {
   if (known.includes(value as T)) return value as T
-  const hint = nearest(typeof value === 'string' ? value.slice(0, MAX_SHOWN) : '', known)
-  throw new RangeError(`${field}: ${formatValue(value)} is not one of ${known.join(', ')}; did you mean ${hint}?`)
+  const guess = nearest(typeof value === 'string' ? value.slice(0, MAX_SHOWN) : '', known)
+  const hint = guess === undefined ? '' : `; did you mean ${guess}?`
+  throw new RangeError(`${field}: ${formatValue(value)} is not one of ${known.join(', ')}${hint}`)
 }

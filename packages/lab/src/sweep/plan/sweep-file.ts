@@ -1,5 +1,5 @@
 import { readFileSync, statSync } from 'node:fs'
-import { errorMessage, nearest } from 'hearsay-common'
+import { didYouMean, errorMessage } from 'hearsay-common'
 import { isMap, isScalar, LineCounter, type Pair, parseDocument } from 'yaml'
 import { findTask, tasks } from '../tasks/index.ts'
 import { validateValue, type SweepTask } from '../tasks/task.ts'
@@ -169,7 +169,7 @@ function checked(task: SweepTask, name: string, value: number): number {
 }
 
 function unknownName(label: string, name: string, known: readonly string[]): string {
-  return `unknown ${label} "${name}"; did you mean "${nearest(name, known)}"? Valid names: ${known.join(', ')}`
+  return `unknown ${label} "${name}"${didYouMean(name, known, '.')} Valid names: ${known.join(', ')}`
 }
 
 function readText(path: string): string {
