@@ -27,7 +27,10 @@ const NAMED: readonly (readonly [RegExp, (name: string) => boolean])[] = [
     (name) => globSync(`bench/*/${name}.bench.ts`, { cwd: inProject('.') }).length > 0,
   ],
   [/node \.build\/([\w/-]+)\.js/g, (path) => existsSync(inProject(`${path}.ts`))],
-  [/hearsay-lab study run ([a-z][\w-]*)/g, (name) => studies.some((study) => study.name === name)],
+  [
+    /hearsay-lab study run ([a-z][\w-]*)/g,
+    (name) => studies.some((study) => study.name === name || study.aliases?.includes(name)),
+  ],
   [/hearsay-lab experiment run ([a-z][\w-]*)/g, (name) => experiments.some(({ id }) => id === name)],
 ]
 

@@ -76,6 +76,8 @@ export interface StudyResult {
 export interface Study<P extends string = string> {
   /** The study's name, which is also the name of its folder. */
   readonly name: string
+  /** Other names that select the study, such as the company whose system it models. They use kebab-case. */
+  readonly aliases?: readonly string[]
   readonly title: string
   readonly question: string
   /** The approximate duration of a run on one core, with the default parameters. */

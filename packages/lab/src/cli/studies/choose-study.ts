@@ -1,15 +1,16 @@
 import { CliError, EXIT } from 'hearsay-agent/internal'
-import { nearest } from 'hearsay-common'
+import { didYouMean } from 'hearsay-common'
 import { studies } from '../../studies/index.ts'
 import type { Study } from '../../studies/study.ts'
 
-/**
- * Returns the study with this name. @throws CliError if the name is unknown. The error suggests the closest known name.
- */
+/** Returns the study with this name or alias, in any case. @throws CliError if the name is unknown */
 export function chooseStudy(name: string): Study {
-  const study = studies.find((candidate) => candidate.name === name)
+  const study = studies.find((candidate) => namesOf(candidate).includes(name.toLowerCase().replaceAll(' ', '-')))
   if (study !== undefined) return study
-  const names = studies.map((known) => known.name)
-  const advice = `did you mean "${nearest(name, names)}"? "hearsay-lab study list" shows all names`
-  throw new CliError(EXIT.usage, `unknown study "${name}"; ${advice}`)
+  const hint = didYouMean(name, studies.flatMap(namesOf), '.')
+  throw new CliError(EXIT.usage, `unknown study "${name}"${hint} "hearsay-lab study list" shows all names`)
+}
+
+function namesOf({ name, aliases = [] }: Study): string[] {
+  return [name, ...aliases]
 }

@@ -10,11 +10,12 @@ export function listStudies(chosen: string | undefined, isJson: boolean): void {
   if (isJson) return output.json({ schema: 1, studies: listed })
   if (chosen !== undefined) return printParameters(output, listed[0] as Study)
   output.rows(
-    ['STUDY', 'DURATION', 'NODES', 'TITLE'],
-    listed.map(({ name, seconds, parameters, title }) => [
+    ['STUDY', 'DURATION', 'NODES', 'ALIASES', 'TITLE'],
+    listed.map(({ name, seconds, parameters, aliases = [], title }) => [
       name,
       `${seconds} s`,
       `${parameters['nodes']?.default}`,
+      aliases.join(','),
       title,
     ]),
   )

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
 import { runLab } from '../../../../../test/support/run-cli.ts'
+import { chooseStudy } from './choose-study.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'hearsay-study-'))
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
@@ -11,6 +12,28 @@ describe('hearsay-lab study', () => {
   it('lists fifteen studies with their durations, or the parameters of one', async () => {
     expect((await runLab(['study', 'list'])).stdout.match(/^[a-z-]+\t\d+ s\t/gm)).toHaveLength(15)
     expect((await runLab(['study', 'list', 'flash-sale'])).stdout).toMatch(/^nodes\t13\t5\t7\t40\t3 to 2000\t/)
+  })
+
+  // regression: study-named-by-its-company-suggests-an-unrelated-one
+  it('finds and lists each study by the names that the README uses', async () => {
+    const { stdout } = await runLab(['study', 'list'])
+    for (const [alias, name] of Object.entries({
+      S3: 'object-repair',
+      Netflix: 'swim-at-scale',
+      Uber: 'ride-matching',
+      Ringpop: 'ride-matching',
+      WhatsApp: 'messaging',
+      ShareChat: 'regional-content',
+      Hotstar: 'live-streaming',
+      Flipkart: 'flash-sale',
+      'Aarogya Setu': 'contact-tracing',
+    })) {
+      const typed = alias.toLowerCase().replace(' ', '-')
+      expect([chooseStudy(alias).name, chooseStudy(typed).name]).toEqual([name, name])
+      expect(stdout).toMatch(new RegExp(`^${name}\t.*\\b${typed}\\b`, 'm'))
+    }
+    expect(() => chooseStudy('whatsap')).toThrow('did you mean "whatsapp"?')
+    expect(() => chooseStudy('spotify')).toThrow('unknown study "spotify". "hearsay-lab study list" shows all names')
   })
 
   it('prints the answer and the grouped claims on a terminal, and writes a report with its plot', async () => {

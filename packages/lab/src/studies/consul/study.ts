@@ -80,6 +80,7 @@ function count(value: number, min: number, max: number, description: string) {
 /** A study of service discovery, both within one datacenter and across many. */
 export const study: Study<LanParameter | WanParameter> = {
   name: 'consul',
+  aliases: ['hashicorp'],
   title: 'Service discovery with LAN and WAN pools',
   question:
     'Is a new service visible within 3 s, a failed one removed within 15 s, and a change known in other datacenters within 30 s?',

@@ -58,6 +58,7 @@ const claims: readonly StudyClaim[] = [
 /** Studies exposure notification. Phones use rotating identifiers, and pass diagnosis keys directly to each other. */
 export const study: Study<Parameter> = {
   name: 'contact-tracing',
+  aliases: ['aarogya-setu'],
   title: 'Exposure notification without internet',
   question: 'Can phones alert the right people without a server, how soon, and can an eavesdropper follow anyone?',
   seconds: 10,

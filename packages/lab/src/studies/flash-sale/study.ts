@@ -65,6 +65,7 @@ const claims: readonly StudyClaim[] = [
  */
 export const study: Study<Parameter> = {
   name: 'flash-sale',
+  aliases: ['flipkart'],
   title: 'A flash sale with escrowed stock and a common start',
   question:
     'Do shops whose clocks disagree open together, and how much stock is oversold or unsold when 15% of them fail?',

@@ -217,6 +217,7 @@ const never = (id: string, text: string) =>
 /** A study of live streaming. Viewers choose their bitrates based on the throughput in their radio cell. */
 export const study: Study<Parameter> = {
   name: 'live-streaming',
+  aliases: ['hotstar'],
   title: 'Bitrate selection from local aggregates',
   question:
     'Does a live stream stall less if nearby viewers tell each other their download speed than if each viewer decides alone?',

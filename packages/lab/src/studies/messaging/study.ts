@@ -41,6 +41,7 @@ function acceptanceMs(fates: readonly TimedFate[], percentile: number): number {
 /** Store-and-forward messaging on edge servers, for phones with intermittent links. */
 export const study: Study<Parameter> = {
   name: 'messaging',
+  aliases: ['whatsapp'],
   title: 'Messaging over rural links, with a festival peak',
   question:
     'Is every chat message either shown once or reported as expired, and does gossip about spare capacity shorten the wait at busy servers?',

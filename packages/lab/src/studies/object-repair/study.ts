@@ -29,6 +29,7 @@ const integer = (value: number, min: number, max: number, description: string) =
 /** Anti-entropy between the buckets of several regions. */
 export const study: Study<Parameter> = {
   name: 'object-repair',
+  aliases: ['aws', 's3'],
   title: 'Cross-region object repair',
   question:
     'Do the copies of a bucket become correct again after objects are lost, corrupted, deleted or written concurrently, and how many bytes does that take?',

@@ -176,6 +176,7 @@ async function run(context: Context): Promise<StudyResult> {
 /** A study of gossip for content in India's languages. Gossip prefers servers that have the same language. */
 export const study: Study<Parameter> = {
   name: 'regional-content',
+  aliases: ['sharechat'],
   title: 'Language-weighted gossip',
   question:
     'How much bandwidth does gossip by language save, and do posts still reach the servers and states that need them?',

@@ -11,6 +11,7 @@ const LABELS = { sketch: 'Baseline (own cell only)', fixed: 'Fixed cells', adapt
 /** Restaurants and drivers, sharded by H3 cell. */
 export const study: Study<Parameter> = {
   name: 'ride-matching',
+  aliases: ['uber', 'ringpop'],
   title: 'Ride matching on a ring of H3 cells',
   question:
     'Are riders still matched correctly with drivers while the servers redistribute the map, and what goes wrong if the network splits?',

@@ -16,6 +16,7 @@ type Parameter = 'layerNodes' | 'loss' | 'crashes' | 'pauses' | 'pauseSeconds' |
  */
 export const study: Study<Parameter> = {
   name: 'swim-at-scale',
+  aliases: ['netflix'],
   title: 'SWIM settings for a large cluster',
   question:
     'Which SWIM settings detect a crash quickly without declaring live nodes dead, and how much traffic do they cost?',
