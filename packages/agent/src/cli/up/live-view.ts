@@ -1,3 +1,4 @@
+import { stripVTControlCharacters } from 'node:util'
 import { escapeForTerminal } from 'hearsay-common'
 import pc from 'picocolors'
 import { colorStatus, describeTags, timeOfDay } from '../output/describe.ts'
@@ -22,33 +23,34 @@ export interface ViewModel {
 }
 
 const ESCAPE = String.fromCharCode(27)
-const KEY_HELP = '↑↓ select · k kill · p pause · c continue · r restart · f fail web · e event · q quit'
+const KEY_HELP = '↑↓ select  k kill  p pause  c continue  r restart  f fail web  e event  q quit'
 /** Where to go after the demo. */
 export const PLAYGROUND_HINT = 'To watch a message spread hop by hop, run: npx hearsay-lab playground'
-/** The number of screen lines that are neither member rows nor events. */
-const FRAME_LINES = 10
+/** The lines for the title, the keys, the hint and the cursor, which rests below the view. */
+const FRAME_LINES = 4
+/** A narrower terminal has no room for the members' addresses. */
+const ADDRESS_MIN_WIDTH = 94
 
 /** Renders the whole screen. The result depends only on the model. */
 export function renderView(model: ViewModel): string {
-  const { members, recent, height } = model
-  const services = serviceLines(model.services)
+  const { recent, height } = model
   // The address is not truncated, because a part of a token is useless.
   const link = model.dashboard === undefined ? [] : [`Dashboard: ${pc.cyan(model.dashboard)}`]
-  const linkLines = Math.ceil((link[0]?.length ?? 0) / model.width)
-  const maxEvents = Math.max(3, height - FRAME_LINES - linkLines - members.length - services.length)
-  const lines = [
+  const linkLines = Math.ceil(stripVTControlCharacters(link[0] ?? '').length / model.width)
+  const room = Math.max(0, height - FRAME_LINES - linkLines)
+  const state = [
+    ...memberTable(model).split('\n'),
     '',
-    memberTable(model),
-    '',
-    ...services,
+    ...serviceLines(model.services),
     pc.bold('Last user event'),
     `  ${arrivals(recent)}`,
     pc.bold('Recent events'),
-    ...recent.lines.slice(-maxEvents).map(({ at, text }) => `  ${pc.dim(timeOfDay(at))} ${escapeForTerminal(text)}`),
-    pc.dim(KEY_HELP),
-    pc.dim(PLAYGROUND_HINT),
   ]
-  const fit = (line: string): string => truncateLines(line, model.width)
+  const events = recent.lines
+    .slice(-Math.max(1, room - state.length))
+    .map(({ at, text }) => `  ${pc.dim(timeOfDay(at))} ${escapeForTerminal(text)}`)
+  const lines = [...[...state, ...events].slice(0, room), pc.dim(KEY_HELP), pc.dim(PLAYGROUND_HINT)]
+  const fit = (line: string): string => truncate(line, model.width)
   return [fit(header(model)), ...link, ...lines.map(fit)].join('\n')
 }
 
@@ -58,8 +60,9 @@ function header({ members, elapsedMs }: ViewModel): string {
   return `${pc.bold('hearsay up')}  ${running} of ${members.length} agents running on this machine  ${pc.dim(clock)}`
 }
 
-function memberTable({ members, selected }: ViewModel): string {
-  const titles = ['', 'NAME', 'STATE (majority view)', 'PROCESS', 'INC', 'HEALTH', 'OUT/S', 'IN/S', 'TAGS', 'ADDRESS']
+function memberTable({ members, selected, width }: ViewModel): string {
+  const titles = ['', 'NAME', 'STATE (majority view)', 'PROCESS', 'INC', 'HEALTH', 'OUT/S', 'IN/S', 'TAGS']
+  const hasAddress = width >= ADDRESS_MIN_WIDTH
   const rows = members.map((member, i) => [
     i === selected ? pc.cyan('▸') : ' ',
     member.name,
@@ -70,9 +73,9 @@ function memberTable({ members, selected }: ViewModel): string {
     member.packetsSentPerSecond.toFixed(1),
     member.packetsReceivedPerSecond.toFixed(1),
     escapeForTerminal(describeTags(member.tags)),
-    member.address,
+    ...(hasAddress ? [member.address] : []),
   ])
-  return table(titles, rows)
+  return table(hasAddress ? [...titles, 'ADDRESS'] : titles, rows)
 }
 
 /**
@@ -105,15 +108,7 @@ function arrivals({ lastEvent }: RecentEvents): string {
   return `${lastEvent.id} from ${lastEvent.by}: ${times.length === 0 ? 'in flight' : times.join(' · ')}`
 }
 
-/** Truncates every line to the terminal width, so that no line wraps during a redraw. */
-function truncateLines(block: string, width: number): string {
-  return block
-    .split('\n')
-    .map((line) => truncate(line, width))
-    .join('\n')
-}
-
-/** Truncates a line, keeping all of its color escape sequences. */
+/** Truncates a line, so that it does not wrap during a redraw. Keeps all of its color escape sequences. */
 function truncate(line: string, width: number): string {
   let shown = 0
   let out = ''

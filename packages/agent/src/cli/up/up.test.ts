@@ -121,6 +121,20 @@ describe('the live view', () => {
     expect(screen({ recent }).join('\n')).toContain('up-1 from n1: n2 4 ms')
   })
 
+  // regression: demo-view-does-not-fit-an-80x24-terminal
+  it.each([5, 9, 50])('shows its title and its keys in a terminal of 80 by 24, with %i members', (count) => {
+    const recent = new RecentEvents()
+    for (let i = 0; i < 10; i++) recent.add(line({ type: 'problem', message: `p${i}` }))
+    const by = { name: 'n1', http: '127.0.0.1:48001', dns: '127.0.0.1:45301' }
+    const services = { by, services: ['web', 'api', 'cache'].map((name) => ({ name, passing: ['n1'], critical: [] })) }
+    const members = Array.from({ length: count }, () => MEMBER)
+    const dashboard = `http://127.0.0.1:48000/ui/#token=${'x'.repeat(22)}`
+    const lines = screen({ members, services, dashboard, recent, height: 24, width: 80 })
+    expect(lines.length).toBeLessThan(24) // the cursor needs the last row
+    expect(lines.join('\n')).toMatch(/^hearsay up[^]*zone=a$[^]*q quit$/m)
+    if (count === 5) expect(lines.join('\n')).toMatch(/pretty'$[^]*p7$[^]*p9$/m)
+  })
+
   it('fits the terminal, and escapes control characters', () => {
     const recent = new RecentEvents()
     for (let i = 0; i < 100; i++) recent.add(line({ type: 'problem', message: `p${i} \u001b[2J ${'x'.repeat(200)}` }))
