@@ -30,20 +30,23 @@ function contradict(study: Study, run: StudyRun, provenance: string): StudyRun {
 
 describe('the output of a study', () => {
   it.each(studies)('$name fits 80 columns, and its conclusion follows the result', async (study) => {
-    const { system, rows, differences } = INTRODUCTIONS[study.name] as Introduction
+    const { system, plot, rows, differences } = INTRODUCTIONS[study.name] as Introduction
     const run = await runStudy(study, { size: 'small' })
     const text = printed(study, run)
     for (const part of [study.question, system, 'Every guarantee', ...rows.map(([label]) => `${label} │`)])
       expect(text).toContain(part)
     expect(text).toMatch(/gossip library hearsay.*we checked the following\. \w.* s of real time/)
     expect(text).not.toMatch(/nodes=|Regression guards|We measured/)
+    expect(text).toContain(`${run.summary.at(-1)?.slice(-12)} ${plot}`)
     expect(printed(study, run, true)).toMatch(/nodes=.*Guarantees/)
 
     const broken = printed(study, contradict(study, run, 'guarantee'))
     expect(broken).toContain('This run breaks a guarantee.')
     expect(broken).not.toContain('Every guarantee')
 
-    const differing = printed(study, contradict(study, run, 'unsourced'))
+    const contradicted = contradict(study, run, 'unsourced')
+    expect(printed(study, contradicted)).not.toMatch(/unsourced|cites no sources|We measured/)
+    const differing = printed(study, contradicted, true)
     expect(differing).toMatch(/reproduces 0 of.*An unsourced report claims.*We measured/)
     for (const reason of Object.values(differences)) expect(differing).toContain(reason)
   })

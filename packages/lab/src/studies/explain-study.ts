@@ -9,21 +9,18 @@ import type { Study } from './study.ts'
 const ABOUT = 'This study is a simplified model, built with the gossip library hearsay.'
 const UNKNOWN_CAUSE = 'We do not know why they differ. The model’s network and workload are our own assumptions.'
 
-/** Explains a run of a study in plain words. @throws Error if the study has no introduction */
+/** Explains a run of a study in plain words, and ends with its answer. @throws Error if the study has no introduction */
 export function explainStudy({ name, question }: Study, run: StudyRun): Explanation {
   const introduction = INTRODUCTIONS[name]
   if (introduction === undefined) throw new Error(`the study ${name} has no introduction; add one to introductions.ts`)
-  const missed = run.claims.filter(({ verdict }) => verdict === 'missed')
   const paragraphs = [
     ...`${ABOUT} ${introduction.system} ${introduction.setup}`.split('\n'),
-    ...run.summary,
     describeFailure(run.claims) ?? describeGuarantees(run.claims),
-    ...compareWithReport(run.claims),
-    ...missed.map((claim) => describeDifference(claim, introduction)),
+    ...run.summary,
   ]
   return {
     question,
-    paragraphs: paragraphs.map((text) => text.replace(/ ([%×])/g, '$1')),
+    paragraphs: paragraphs.map(attachUnits),
     plot: plotOf(introduction, run),
   }
 }
@@ -35,26 +32,31 @@ function describeGuarantees(claims: readonly EvaluatedClaim[]): string {
   return `Every guarantee held. A guarantee is a rule that no run may break, and we checked the following. ${list}`
 }
 
-/** Introduces the unsourced report, and counts its figures that the run reproduces. Empty if none is comparable. */
-function compareWithReport(claims: readonly EvaluatedClaim[]): string[] {
+/** Counts the figures of the unsourced report that a run reproduces, and explains the others. Empty if none is comparable. */
+export function compareWithReport({ name }: Study, { claims }: StudyRun): string[] {
   const compared = claims.filter(({ verdict }) => verdict === 'met' || verdict === 'missed')
   if (compared.length === 0) return []
-  const met = compared.filter(({ isInBand }) => isInBand).length
-  const rest =
-    met === compared.length
-      ? 'Pass --claims to see the comparison.'
-      : 'A difference is not a failure of hearsay, because the report may be wrong or may assume other conditions. Only the differences are listed below.'
+  const missed = compared.filter(({ verdict }) => verdict === 'missed')
+  const caveat =
+    missed.length === 0
+      ? ''
+      : ' A difference is not a failure of hearsay, because the report may be wrong or may assume other conditions.'
   return [
-    `We also compared the results with a report on gossip systems that cites no sources. This run reproduces ${met} of ${plural(compared.length, 'figure')} from that report. ${rest}`,
-  ]
+    `We also compared the results with a report on gossip systems that cites no sources. This run reproduces ${compared.length - missed.length} of ${plural(compared.length, 'figure')} from that report.${caveat}`,
+    ...missed.map((claim) => describeDifference(claim, INTRODUCTIONS[name])),
+  ].map(attachUnits)
+}
+
+function attachUnits(text: string): string {
+  return text.replace(/ ([%×])/g, '$1')
 }
 
 function sentence(text: string): string {
   return text.endsWith('.') ? text : `${text}.`
 }
 
-function describeDifference({ claim, measured }: EvaluatedClaim, { differences }: Introduction): string {
-  return `${sentence(claim.text)} We measured ${formatRough(measured.value, claim.unit)}. ${differences[claim.measure] ?? UNKNOWN_CAUSE}`
+function describeDifference({ claim, measured }: EvaluatedClaim, introduction: Introduction | undefined): string {
+  return `${sentence(claim.text)} We measured ${formatRough(measured.value, claim.unit)}. ${introduction?.differences[claim.measure] ?? UNKNOWN_CAUSE}`
 }
 
 /**

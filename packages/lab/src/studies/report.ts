@@ -2,7 +2,7 @@ import { formatInterval, formatNumber } from '../experiments/format-number.ts'
 import { html } from '../experiments/report/markup.ts'
 import { claimSections, figureSection, page, parameterList, table } from '../experiments/report/sections.ts'
 import { totalTiles } from '../experiments/report/verdict-badge.ts'
-import { explainStudy } from './explain-study.ts'
+import { compareWithReport, explainStudy } from './explain-study.ts'
 import { describeRun, type StudyRun } from './run-study.ts'
 import type { Study } from './study.ts'
 
@@ -23,7 +23,8 @@ ${totalTiles(run.claims)}</header>
 ${explainStudy(study, run).paragraphs.map((sentence) => html`<p class="answer">${sentence}</p>`)}
 ${parameterList(run.parameters)}
 ${run.figures.map((figure) => figureSection(figure, run.measurements))}</section>
-<section><h2>Claims</h2>${claimSections(run.claims)}</section>
+<section><h2>Claims</h2>${compareWithReport(study, run).map((text) => html`<p>${text}</p>`)}
+${claimSections(run.claims)}</section>
 <section><h2>All measurements</h2>${table('claims', ['Name', 'Value', '95 % interval'], measurements)}</section></main>`,
   )
 }

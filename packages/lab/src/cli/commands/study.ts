@@ -24,7 +24,7 @@ function listCommand(): Command {
 
 function runCommand(): Command {
   const command = new Command('run')
-    .description('run a study and check its claims')
+    .description('run a study, and print its answer and its plot')
     .argument('<NAME>', 'a study')
     .option('--nodes <N>', 'number of nodes (default: depends on the study)', countUpTo(Number.MAX_SAFE_INTEGER))
     .option('--set <NAME=VALUE>', 'set a parameter; can be repeated', addParameter)
@@ -33,7 +33,7 @@ function runCommand(): Command {
     .addOption(new Option('--real', 'run a few nodes on loopback sockets in real time').conflicts(['full', 'small']))
     .addOption(new Option('--full', 'run at the largest scale, which can take many minutes').conflicts('small'))
     .option('--small', 'run at the size that the test suite uses')
-    .option('--claims', 'also print the parameters, and every claim with its verdict')
+    .option('--claims', 'also print the parameters, and every claim, including unsourced ones')
     .option('--json', 'print JSON')
     .option('--report <DIR>', 'write NAME.html and the main plot, NAME.svg, to this directory')
     .action(async (name: string, options: StudyRunOptions) => {

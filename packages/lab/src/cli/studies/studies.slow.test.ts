@@ -46,16 +46,19 @@ describe('hearsay-lab study', () => {
   })
 
   it('prints a header, units and rounded numbers to a pipe', async () => {
-    const { stdout } = await runLab(['study', 'run', 'flash-sale', '--small'])
+    const { stdout } = await runLab(['study', 'run', 'flash-sale', '--small', '--claims'])
     expect(stdout).toMatch(/^STUDY\tCLAIM\tVERDICT\tMEASURED\t95 % INTERVAL\tCLAIMED\tACCEPTED\tKIND\n/)
     expect(stdout).toMatch(
       /\tsketch-starts-on-time\tnot comparable, .*\t[\d.]{1,5} %\t.*\tat least 99.7 %\tunchecked\n/,
     )
   })
 
-  it('prints the totals of the claims only with --claims', async () => {
+  it('prints the unsourced figures and the totals only with --claims', async () => {
     const args = ['study', 'run', 'flash-sale', '--small']
-    expect((await runLab(args)).stderr).not.toContain('Guarantees:')
+    const { stdout, stderr } = await runLab(args)
+    expect(stderr).not.toContain('Guarantees:')
+    expect(stdout).toContain('never-oversold')
+    expect(stdout).not.toContain('unchecked')
     expect((await runLab([...args, '--claims'])).stderr).toMatch(/^Guarantees: \d+ of \d+ pass$/m)
   })
 
