@@ -268,17 +268,17 @@ export const INTRODUCTIONS: Readonly<Record<string, Introduction>> = {
   byzantine: {
     system: 'In a payment network, some members are attackers, and the honest members must exclude (quarantine) them.',
     setup:
-      'An attacker tells one of two kinds of lie. In a double spend, it signs two payments with the same money, and sends each to a different half of the network. In a forgery, it alters another member’s payment. The lie rate is the share of an attacker’s payments that are lies.\nWe compare hearsay’s defenses with a point system. In that system, a member starts with 50 points, and gains 1 for each valid payment. It loses 5 for a double spend and 10 for a forgery, and is quarantined below 10.',
-    plot: 'Attackers that were quarantined, at the main lie rate (%)',
+      'An attacker tells one of two kinds of lie. In a double spend, it signs two payments with the same money, and sends each to a different half of the network. In a forgery, it alters another member’s payment. The lie rate is the share of an attacker’s payments that are lies.\nWe compare hearsay’s defenses with a point system. In that system, a member starts with 50 points, and gains 1 for each valid payment. It loses 5 for a double spend and 10 for a forgery, and is quarantined below 10. A system does better if it quarantines more attackers, or the same number sooner.',
+    plot: 'Number of lie rates at which each system did better than the other',
     rows: [
-      ['double spends: hearsay', 'conflict-quarantined-share'],
-      ['double spends: point system', 'points-conflict-quarantined-share'],
-      ['forgeries: hearsay', 'forgery-quarantined-share'],
-      ['forgeries: point system', 'points-forgery-quarantined-share'],
+      ['double spends: hearsay', 'conflict-better-rates'],
+      ['double spends: point system', 'points-conflict-better-rates'],
+      ['forgeries: hearsay', 'forgery-better-rates'],
+      ['forgeries: point system', 'points-forgery-better-rates'],
     ],
     differences: {
       'points-conflict-quarantined-share':
-        'Valid payments earn points, so an attacker that lies rarely keeps a high score.',
+        'Valid payments earn points, so an attacker that lies rarely keeps a high score. The answer above gives the results at the other lie rates.',
       'points-conflict-remaining-share':
         'The point system stops an attacker only when its points run out, and valid payments earn them back.',
     },

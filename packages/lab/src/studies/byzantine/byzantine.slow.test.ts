@@ -27,6 +27,14 @@ describe('byzantine', () => {
     expect(secondsAtFullRate('Forgeries, point system')).toBeLessThan(secondsAtFullRate('Forgeries, hearsay'))
   })
 
+  it('counts the lie rates at which the point system wins, right after the result at the main rate', async () => {
+    const { summary, measurements } = await frequent
+    const wins = measurements['points-forgery-better-rates']?.value
+    expect(wins).toBeGreaterThan(0)
+    expect(summary[0]).toMatch(/^At the main lie rate of 50%/)
+    expect(summary[1]).toContain(`beat hearsay at ${wins} of the 9 rates against forgeries, and at 0 of the 9 rates`)
+  })
+
   it('misses a rare forger, but unlike the point system, not a rare double spender', async () => {
     await frequent
     const run = await runStudy(study, { size: 'small', parameters: { lieRate: 0.1 } })

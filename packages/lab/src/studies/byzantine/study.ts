@@ -282,14 +282,17 @@ function percent(share: number): string {
 type Comparison = Observations & Record<'ours' | 'points', ReturnType<typeof assess>>
 
 /**
- * Describes the lie rates at which the point system does at least as well as hearsay. Doing better means quarantining
- * more attackers, or quarantining the same number sooner.
+ * Returns a positive number if the point system does better than hearsay, and 0 for a tie. Doing better means
+ * quarantining more attackers, or quarantining the same number sooner.
  */
+function leadOfPoints({ ours, points }: Comparison): number {
+  return points.share - ours.share || ours.meanSeconds - points.meanSeconds
+}
+
+/** Describes the lie rates at which the point system does at least as well as hearsay. */
 function describeRange(attack: Attack, all: readonly Comparison[]): string {
   const runs = all.filter((run) => run.attack === attack && run.ours.lies > 0)
-  const matched = runs.filter(({ ours, points }) =>
-    points.share === ours.share ? points.meanSeconds <= ours.meanSeconds : points.share > ours.share,
-  )
+  const matched = runs.filter((run) => leadOfPoints(run) >= 0)
   const list = (some: Comparison[]): string => LIST.format(some.map(({ lieRate }) => percent(lieRate)))
   const others = runs.filter((run) => !matched.includes(run))
   const against = `Against ${ATTACKS[attack].toLowerCase()},`
@@ -344,6 +347,12 @@ function report(context: Context, observations: readonly Observations[]): StudyR
       [`points-${attack}-remaining-share`]: points.remainingShare,
     })
   }
+  const count = (attack: Attack, holds: (run: Comparison) => boolean): number =>
+    runs.filter((run) => run.attack === attack && holds(run)).length
+  for (const attack of ['conflict', 'forgery'] as const) {
+    measurements[`${attack}-better-rates`] = count(attack, (run) => leadOfPoints(run) < 0)
+    measurements[`points-${attack}-better-rates`] = count(attack, (run) => leadOfPoints(run) > 0)
+  }
   const sum = (name: keyof Observations['counts']): number =>
     runs.reduce((total, { counts }) => total + counts[name], 0)
   const main = runs.filter(({ lieRate }) => lieRate === context.parameters.lieRate)
@@ -353,12 +362,18 @@ function report(context: Context, observations: readonly Observations[]): StudyR
   const accepted = (attack: Attack): string => percent(measurements[`${attack}-accepted-share`] ?? 0)
   const mistakes = sum('honestQuarantines')
   const rates = [...new Set(runs.map(({ lieRate }) => percent(lieRate)))]
-  const comparison = `We repeated the attacks at ${rates.length} lie rates from ${rates[0]} to ${rates.at(-1)}. A system does better if it quarantines more attackers, or the same number sooner. ${describeRange('conflict', runs)} ${describeRange('forgery', runs)}`
+  const wins = (attack: Attack): string =>
+    `${measurements[`points-${attack}-better-rates`]} of the ${rates.length} rates`
+  const caught = count('conflict', ({ points }) => points.share === 1)
+  const comparison = [
+    `The result depends on the lie rate, so we repeated the attacks at ${rates.length} rates from ${rates[0]} to ${rates.at(-1)}. The point system beat hearsay at ${wins('forgery')} against forgeries, and at ${wins('conflict')} against double spends. The point system quarantined every double spender at ${caught} of the ${rates.length} rates.`,
+    `${describeRange('conflict', runs)} ${describeRange('forgery', runs)}`,
+  ]
   return {
     summary: [
       `At the main lie rate of ${percent(conflict.lieRate)}, hearsay quarantined ${both('ours')}. The point system quarantined ${both('points')}. Times are medians, counted from an attacker’s first lie. ${mistakes === 0 ? 'No honest member was quarantined by another.' : `Honest members wrongly quarantined each other ${counted(mistakes, 'time')}.`}`,
-      `With hearsay, honest members accepted ${accepted('conflict')} of the double spends and ${accepted('forgery')} of the forgeries. A first double spend gets through because each of its payments looks valid alone. The point system let ${percent(conflict.points.remainingShare)} of the double spends through.`,
-      ...(rates.length > 1 ? [comparison] : []),
+      ...(rates.length > 1 ? comparison : []),
+      `At the main lie rate, honest members with hearsay accepted ${accepted('conflict')} of the double spends and ${accepted('forgery')} of the forgeries. A first double spend gets through because each of its payments looks valid alone. The point system let ${percent(conflict.points.remainingShare)} of the double spends through.`,
       'hearsay treats the two lies differently. Two conflicting payments with the attacker’s signature are a proof that every member can check, so one double spend is enough. A forgery is only rejected as invalid, and hearsay waits for at least eight rejected messages before a quarantine. The point system can act after five forgeries in a row, so it can be faster against an attacker that forges often.',
     ],
     measurements: {
