@@ -173,6 +173,7 @@ export const REQUIRED_FUNCTIONS: Readonly<Record<string, readonly string[]>> = {
   ],
   'A regional outage': [
     'lab/src/studies/cassandra/outage runOutage',
+    'lab/src/studies/cassandra/minority runMinority',
     'hearsay/src/testing/virtual-network fastForward',
   ],
   'False positives and adaptive phi': [

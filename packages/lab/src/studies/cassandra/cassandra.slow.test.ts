@@ -26,6 +26,12 @@ describe('the study cassandra', () => {
       expect(value(run, `lost-${level}-writes`)).toBeGreaterThan(0)
   })
 
+  it('makes an isolated region read-only after a delay, while the other regions keep writing', () => {
+    expect(value(run, 'minority-accepted-writes')).toBeGreaterThan(0)
+    expect(value(run, 'minority-refused-writes')).toBeGreaterThanOrEqual(10)
+    expect(value(run, 'majority-refused-writes')).toBe(0)
+  })
+
   it('convicts sooner with a lower phi, and loses more in a longer isolation', async () => {
     const other = await runStudy(study, { size: 'small', data, parameters: { phi: 4, isolatedRounds: 8 } })
     expect(value(other, 'region-phi-s')).toBeLessThan(value(run, 'region-phi-s'))

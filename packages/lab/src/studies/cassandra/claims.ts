@@ -24,6 +24,13 @@ export const claims: readonly StudyClaim[] = [
     band: { max: 0 },
   },
   {
+    id: 'read-only-minority',
+    text: 'A region that is cut off but keeps running becomes read-only, and later rejoins without losing a write',
+    measure: 'minority-faults',
+    provenance: 'guarantee',
+    band: { max: 0 },
+  },
+  {
     id: 'local-all-loses',
     text: 'A write that every node of one region has acknowledged can still be lost',
     measure: 'lost-local-all-writes',

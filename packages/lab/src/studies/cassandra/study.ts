@@ -1,8 +1,9 @@
-import { roughly } from '../measured.ts'
+import { counted, roughly } from '../measured.ts'
 import { loadRegions } from '../regions.ts'
 import { quantile, type Study, type StudyContext, type StudyResult } from '../study.ts'
 import { claims } from './claims.ts'
 import { type Detection, type LayerSetup, measureDetection, measureTraffic } from './detection.ts'
+import { runMinority } from './minority.ts'
 import { isProtected, LEVEL_NAMES, type OutageParameter, regionOf, runOutage, type Write } from './outage.ts'
 
 type Parameter = OutageParameter | 'layerNodes' | 'watched'
@@ -61,6 +62,9 @@ async function run(context: StudyContext<Parameter>): Promise<StudyResult> {
   const traffic = await measureTraffic(layers(Math.min(layerNodes, MAX_FULL_TABLE_NODES)))
   progress(0.7, 'regional outage')
   const outage = await context.withNetwork({ regionLatencyMs: latencyMs }, (net) => runOutage(context, net, names))
+  progress(0.9, 'read-only minority')
+  const minority = await context.withNetwork({ regionLatencyMs: latencyMs }, (net) => runMinority(context, net, names))
+  const { inside, outside } = minority.writes
 
   const settings = detections.flatMap(({ byThreshold, pairHours }, i) =>
     byThreshold.map(({ phi, seconds, ofLiveNodes }) => ({
@@ -88,6 +92,12 @@ async function run(context: StudyContext<Parameter>): Promise<StudyResult> {
     'region-swim-s': outage.detectionSeconds.swim,
     'protected-writes': acknowledged.filter(isProtected).length,
     'repair-s': outage.repairSeconds,
+    'minority-read-only-s': minority.readOnlySeconds,
+    'minority-recovery-s': minority.recoverySeconds,
+    'minority-accepted-writes': inside.accepted,
+    'minority-refused-writes': inside.refused,
+    'majority-refused-writes': outside.refused,
+    'minority-faults': minority.lost + minority.timeouts,
     ...Object.fromEntries(LEVEL_NAMES.map((level) => [`lost-${level}-writes`, count(outage.lost, level)])),
   }
   const describe = ({ periodMs, phi, p99, falsePerNodeHour }: Setting): string => {
@@ -122,6 +132,7 @@ async function run(context: StudyContext<Parameter>): Promise<StudyResult> {
       `With Cassandra’s defaults (gossip every 1000 ms, threshold ${defaults.phi}), 99% of ${layerNodes} nodes learn of a crash within ${defaults.p99.toFixed(1)} s. ${survival}`,
       faster,
       `Of the acknowledged writes, the outage lost ${LIST.format(losses)}.${cause}`,
+      `In a second run, the region is cut off but keeps running, and a node refuses writes if it cannot reach a majority. The whole region was read-only after ${minority.readOnlySeconds.toFixed(1)} s. It accepted ${counted(inside.accepted, 'write')} before that, and refused ${inside.refused}. The other regions accepted ${outside.accepted} of ${outside.accepted + outside.refused} writes. After the network was repaired, the cluster recovered in ${minority.recoverySeconds.toFixed(1)} s, and ${counted(minority.lost, 'write was', 'writes were')} lost. A read-only minority limits the writes that exist in only one region, but does not prevent them.`,
     ],
     measurements,
     figures: [
