@@ -32,6 +32,8 @@ export class DataModel extends NodeModel {
   /** The ids of the valid messages or writes sent so far. */
   readonly #sent = new Set<number>()
   #rejected = 0
+  /** How many user events have arrived at nodes other than their sender. */
+  #eventsDelivered = 0
 
   send(node: number, payload: Uint8Array): void {
     const { scene } = this
@@ -71,7 +73,12 @@ export class DataModel extends NodeModel {
     const complete = this.scene.running.filter((node) => (this.#received[node] ?? 0) >= this.#sent.size).length
     return {
       ...rest,
-      counters: [{ label: `Have every ${noun}`, value: complete, unit: 'nodes' }, rejected, ...counters],
+      counters: [
+        { label: `Have every ${noun}`, value: complete, unit: 'nodes' },
+        ...this.#eventCounters(),
+        rejected,
+        ...counters,
+      ],
       details: observer === undefined ? [] : [received, ...details],
       curves: [this.#curve(spread), ...curves],
     }
@@ -92,6 +99,7 @@ export class DataModel extends NodeModel {
     if (userEvents) {
       // An event's name is its sender's name. The simulated handler delay applies only to events from other nodes.
       node.on('event', ({ name, payload }) => {
+        if (name !== nodeName(index)) this.#eventsDelivered++
         if (handlerMs > 0 && name !== nodeName(index)) this.net.block(node, handlerMs)
         this.#deliver(index, payload)
       })
@@ -107,6 +115,14 @@ export class DataModel extends NodeModel {
       if (handlerMs > 0 && hops !== 0) this.net.block(node, handlerMs)
       this.#deliver(index, payload)
     })
+  }
+
+  /** User events are best effort, so their delivered share says more than the number of nodes that have them all. */
+  #eventCounters(): Counter[] {
+    const { nodes, settings } = this.scene.run
+    if (!(settings as Settings).userEvents) return []
+    const share = this.#eventsDelivered / Math.max(1, this.#sent.size * (nodes - 1))
+    return [{ label: 'Events delivered', value: 100 * Math.min(1, share), unit: '%' }]
   }
 
   async #watch(store: Promise<ReplicatedStore>, index: number): Promise<void> {

@@ -1,15 +1,16 @@
 import { basename, dirname, extname, join } from 'node:path'
-import { CliError, EXIT, Output, outputMode, ProgressBar } from 'hearsay-agent/internal'
+import { CliError, EXIT, Output, outputMode, ProgressBar, wrapText } from 'hearsay-agent/internal'
 import { readChecked, readScenario } from '../../experiments/scenario/read-scenario.ts'
 import { runScenario } from '../../experiments/scenario/run-scenario.ts'
 import { createScenarioReplay, type ScenarioEnd } from '../../experiments/scenario/scenario-replay.ts'
 import type { ScenarioOutcome } from '../../experiments/scenario/scenario-run.ts'
 import type { Scenario } from '../../experiments/scenario/scenario.ts'
 import { shrinkScenario } from '../../experiments/scenario/shrink-scenario.ts'
-import type { Frame } from '../../playground/frame.ts'
+import type { Counter, Frame } from '../../playground/frame.ts'
 import { Playground, type Run } from '../../playground/index.ts'
 import type { Setting } from '../../playground/protocols.ts'
 import { stringifyReplayFile } from '../../sim/replay-file.ts'
+import { textWidth } from '../experiments/result-table.ts'
 import { checkDeterminism } from './check-determinism.ts'
 import { codeVersion } from './code-version.ts'
 import { readInput, asUsageError, writeOutput } from './files.ts'
@@ -44,7 +45,7 @@ async function runPlaygroundFile(
   output.rows(['AT THE END', 'VALUE'], resultRows(result))
 }
 
-/** Runs a scenario without and with a boolean setting. Prints both timelines, and the results side by side. */
+/** Runs a scenario without and with a boolean setting. Prints both timelines, the results and a conclusion. */
 async function compareSetting(output: Output, run: Run, { key, label }: Setting): Promise<void> {
   const off = await play({ ...run, settings: { ...run.settings, [key]: false } })
   const on = await play({ ...run, settings: { ...run.settings, [key]: true } })
@@ -59,6 +60,24 @@ async function compareSetting(output: Output, run: Run, { key, label }: Setting)
     ['AT THE END', `${label.toUpperCase()} OFF`, `${label.toUpperCase()} ON`],
     names.map((name) => [name, offRows.get(name) ?? '-', onRows.get(name) ?? '-']),
   )
+  const conclusion = `\n${wrapText(conclude(label, off, on), textWidth()).join('\n')}`
+  if (output.mode === 'human') output.line(conclusion)
+  else process.stderr.write(`${conclusion}\n`)
+}
+
+/** The units of the results that differ between almost any two runs. */
+const TIMING_AND_TRAFFIC = ['ms', 'hops', 'packets']
+
+/** Says which results a setting has changed, apart from timing and traffic. */
+function conclude(setting: string, off: PlaygroundResult, on: PlaygroundResult): string {
+  const changes = on.counters.flatMap((after) => {
+    const before = off.counters.find(({ label }) => label === after.label)
+    if (before === undefined || TIMING_AND_TRAFFIC.includes(after.unit)) return []
+    if (formatCounter(before) === formatCounter(after)) return []
+    const verb = after.value < before.value ? 'lowered' : 'raised'
+    return `${setting} ${verb} "${after.label.toLowerCase()}" from ${formatCounter(before)} to ${formatCounter(after)}.`
+  })
+  return `Conclusion: ${changes.join(' ') || `${setting} changed at most the timing and the traffic.`}`
 }
 
 interface PlaygroundResult extends Pick<Frame, 'traceHash' | 'counters' | 'curves'>, Pick<Playground, 'run' | 'log'> {
@@ -75,12 +94,13 @@ async function play(run: Run): Promise<PlaygroundResult> {
 function resultRows({ atMs, counters, traceHash }: PlaygroundResult): [string, string][] {
   return [
     ['virtual time', `${atMs / 1000} s`],
-    ...counters.map(({ label, value, unit }): [string, string] => [
-      label.toLowerCase(),
-      `${Number(value.toFixed(2))} ${value === 1 ? singular(unit) : unit}`,
-    ]),
+    ...counters.map((counter): [string, string] => [counter.label.toLowerCase(), formatCounter(counter)]),
     ['trace hash', traceHash],
   ]
+}
+
+function formatCounter({ value, unit }: Counter): string {
+  return `${Number(value.toFixed(2))} ${value === 1 ? singular(unit) : unit}`
 }
 
 function singular(unit: string): string {
