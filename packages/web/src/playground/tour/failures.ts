@@ -1,4 +1,4 @@
-import { completeness, exclusions, falseFailures, overload, rejections } from './observers.ts'
+import { completeness, exclusions, falseFailures, falseSuspicions, rejections } from './observers.ts'
 import { heal, partition, range, type Stop, write } from './stop.ts'
 
 /** Part 5: failures, and the defenses against them. */
@@ -37,12 +37,25 @@ export const FAILURES: readonly Stop[] = [
   {
     id: 'storm',
     title: 'A gossip storm',
-    text: 'A bug can make one node publish messages faster than the others can handle them. If pings waited behind those messages, busy nodes would look dead. So an overloaded node handles pings first, shares its remaining time equally among senders, and names the culprit.',
-    setup: { protocol: 'topics', nodes: 8, durationMs: 11_000, settings: { handlerMs: 20 } },
-    task: 'A node can handle 50 messages per second. Send 200 in one second, and check that the cluster stays together.',
-    button: 'Start a storm',
-    change: { actions: [{ at: 1000, kind: 'burst', node: 0, count: 200 }] },
-    observers: [overload, falseFailures],
+    text: 'A bug can make one node send events faster than the others can handle them. Pings then wait behind the events, so busy nodes look dead. With storm control, an overloaded node handles pings first, and names the culprit. Here, nodes ping twice per second, and Lifeguard is off.',
+    setup: {
+      protocol: 'topics',
+      nodes: 8,
+      durationMs: 20_000,
+      settings: {
+        stormControl: false,
+        userEvents: true,
+        handlerMs: 50,
+        probeIntervalMs: 500,
+        lifeguard: false,
+        extensions: false,
+      },
+      actions: [{ at: 500, kind: 'burst', node: 1, count: 1000 }],
+    },
+    task: 'A node can handle 20 events per second, and one node sends 1,000. Turn storm control on, and count the mistakes.',
+    button: 'Turn on storm control',
+    change: { settings: { stormControl: true } },
+    observers: [falseSuspicions, falseFailures],
   },
   {
     id: 'liars',

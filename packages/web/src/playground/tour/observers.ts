@@ -91,19 +91,6 @@ export function rejections(frame: Frame): string {
   return `Nodes checked and rejected ${count(counter(frame, 'Invalid copies rejected'), 'invalid copy', 'invalid copies')}.`
 }
 
-/** Reports the first overload, and its end. */
-export function overload(frame: Frame): string {
-  const entries = frame.log.filter(({ text }) => text.includes(' is overloaded'))
-  const first = entries[0]
-  const last = entries.at(-1)
-  if (first === undefined || last === undefined) return 'No node was overloaded.'
-  const end =
-    last.tone === 'ok'
-      ? `All nodes had recovered ${duration(last.atMs - first.atMs)} later.`
-      : 'The storm had not ended.'
-  return `${first.text.replace(' is ', ' was ')} ${end}`
-}
-
 function counter({ counters }: Frame, name: string): number {
   return counters.find(({ label }) => label === name)?.value ?? 0
 }

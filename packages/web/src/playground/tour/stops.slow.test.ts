@@ -25,7 +25,11 @@ const PROMISES: Readonly<Record<string, Promised>> = {
   swim: ['No node crashed.', DETECTED, (suspected, failed) => failed > suspected + 2],
   plumtree: ['All 60 nodes had the message after # ms. That took # copies.', TREE, (_, flood) => flood > 3 * 59],
   hyparview: ['# of 30 running nodes had the message at the end.', 'All 30 running nodes had the message after # ms.'],
-  cassandra: [DETECTED, DETECTED, (probes, _, heartbeats) => heartbeats < probes],
+  cassandra: [
+    DETECTED,
+    DETECTED,
+    (probes, failed, heartbeats, failedSooner) => heartbeats < probes / 3 && failedSooner < failed - 5,
+  ],
   consul: [SUSPICIONS, 'No running node was suspected.', (direct) => direct > 10],
   bitcoin: [TREE, 'All 60 nodes had the message after # s. That took # copies.', (ms, s) => 1000 * s > ms],
   lightning: ['9 of 12 nodes had every write at the end.', 'All 12 nodes had every write at the end.'],
@@ -58,8 +62,9 @@ const PROMISES: Readonly<Record<string, Promised>> = {
   partition: ['0 of 10 nodes had every write at the end.', 'All 10 nodes had every write at the end.'],
   'false-positives': [MISTAKES, MISTAKES, (plain, lifeguard) => lifeguard < plain / 3],
   storm: [
-    `No node was overloaded. ${NO_MISTAKE}`,
-    `n# was overloaded, mostly by n0. All nodes had recovered # s later. ${NO_MISTAKE}`,
+    `${SUSPICIONS} ${MISTAKES}`,
+    `No running node was suspected. ${NO_MISTAKE}`,
+    (suspicions, failures) => suspicions >= 5 && failures >= 2,
   ],
   liars: [MISTAKES, NO_MISTAKE],
   quarantine: [
