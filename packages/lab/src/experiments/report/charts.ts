@@ -22,6 +22,8 @@ const COLORS = [MEASURED, 'var(--accent, #c96a00)', 'var(--passes, #14632f)', FA
 const SYMBOLS = ['circle', 'rect', 'triangle', 'diamond', 'emptyCircle', 'emptyRect', 'emptyTriangle']
 
 const WIDTH = 720
+/** The width of a chart for a phone. A chart of the full width would shrink until its labels are unreadable. */
+export const PHONE_WIDTH = 330
 /** About how many characters fit on one line of a category's label. */
 const LABEL_COLUMNS = 42
 /** Extra room for labels, in pixels, because the reader's font can be a fifth wider than the measured width. */
@@ -34,7 +36,9 @@ const MIN_RATIO = 0.2
 const MAX_RATIO = 5
 
 /** Renders a figure as SVG: curves, or bars if its `x` values are categories. */
-export function figureChart(figure: Figure, measurements: Measurements): string {
+export function figureChart(figure: Figure, measurements: Measurements, width: number = WIDTH): string {
+  const isNarrow = width < WIDTH
+  const linesOf = (text: string, columns: number): number => (isNarrow ? Math.ceil(text.length / columns) : 1)
   const { title, series, xLabel, yLabel, isLogarithmic = false } = figure
   const isPlottable = (value: number): boolean => Number.isFinite(value) && (!isLogarithmic || value > 0)
   const data = series.map(({ points }) =>
@@ -42,44 +46,57 @@ export function figureChart(figure: Figure, measurements: Measurements): string 
   )
   const categories = [...new Set(series.flatMap(({ points }) => points.map(({ x }) => x)))]
   const hasBars = categories.some((x) => typeof x === 'string')
-  const legendHeight = series.length > 1 ? 20 * series.length + 6 : 0
-  const plotHeight = hasBars ? 70 + categories.length * (14 + 16 * series.length) : 330
+  const legendHeight = series.length > 1 ? series.reduce((sum, { label }) => sum + 6 + 14 * linesOf(label, 42), 6) : 0
+  const titleHeight = 24 + 16 * linesOf(title, 36)
+  const rowHeight = 14 + Math.max(16 * series.length, ...categories.map((x) => 12 * linesOf(String(x), 16)))
+  const plotHeight = hasBars ? 70 + categories.length * rowHeight : 330
   // Bars on a logarithmic axis would otherwise start at 1, and point left for smaller values.
   const decade = Math.ceil(Math.log10(Math.min(10, ...data.flat().map(({ value }) => value)))) - 1
   const values = { ...valueAxis(yLabel, isLogarithmic), ...(hasBars && isLogarithmic && { startValue: 10 ** decade }) }
-  return render(40 + plotHeight + legendHeight, {
-    title: {
-      text: title,
-      left: 8,
-      top: 8,
-      textStyle: { color: TEXT, fontSize: 14, width: WIDTH, overflow: 'break' },
+  return render(
+    titleHeight + plotHeight + legendHeight,
+    {
+      title: {
+        text: title,
+        left: 8,
+        top: 8,
+        textStyle: { color: TEXT, fontSize: 14, width: isNarrow ? width - 40 : width, overflow: 'break' },
+      },
+      legend: {
+        show: series.length > 1,
+        orient: 'vertical',
+        left: 8,
+        bottom: 6,
+        itemGap: 6,
+        textStyle: { color: TEXT, ...(isNarrow && { width: width - 60, overflow: 'break' }) },
+      },
+      grid: {
+        left: hasBars && !isNarrow ? LABEL_SLACK : 16,
+        right: hasBars && !isNarrow ? 64 : hasBars ? 44 : 24,
+        top: titleHeight + 8,
+        bottom: legendHeight + 12,
+        outerBoundsMode: 'same',
+      },
+      xAxis: hasBars ? values : { ...valueAxis(xLabel, false), scale: true, splitLine: { show: false } },
+      yAxis: hasBars ? categoryAxis(categories.map(String), isNarrow ? 110 : undefined) : values,
+      series: series.map(({ label, points }, i) => {
+        const own = data[i] ?? []
+        if (hasBars) return { name: label, type: 'bar', data: own.map(({ x, value }) => [value, String(x)]), ...BAR }
+        const isComputed = points.every(({ measure }) => measure === undefined) && hasMeasured(figure)
+        return {
+          name: label,
+          type: 'line',
+          data: own.map(({ x, value }) => [x, value]),
+          symbol: SYMBOLS[i % SYMBOLS.length],
+          symbolSize: 7,
+          showSymbol: !isComputed && own.length <= MAX_MARKERS,
+          lineStyle: { type: isComputed || i >= COLORS.length ? 'dashed' : 'solid' },
+          markLine: segments(own.flatMap(({ x, ...m }) => interval(m, isPlottable, (end) => [x, end]))),
+        }
+      }),
     },
-    legend: { show: series.length > 1, orient: 'vertical', left: 8, bottom: 6, itemGap: 6, textStyle: { color: TEXT } },
-    grid: {
-      left: hasBars ? LABEL_SLACK : 16,
-      right: hasBars ? 64 : 24,
-      top: 48,
-      bottom: legendHeight + 12,
-      outerBoundsMode: 'same',
-    },
-    xAxis: hasBars ? values : { ...valueAxis(xLabel, false), scale: true, splitLine: { show: false } },
-    yAxis: hasBars ? categoryAxis(categories.map(String)) : values,
-    series: series.map(({ label, points }, i) => {
-      const own = data[i] ?? []
-      if (hasBars) return { name: label, type: 'bar', data: own.map(({ x, value }) => [value, String(x)]), ...BAR }
-      const isComputed = points.every(({ measure }) => measure === undefined) && hasMeasured(figure)
-      return {
-        name: label,
-        type: 'line',
-        data: own.map(({ x, value }) => [x, value]),
-        symbol: SYMBOLS[i % SYMBOLS.length],
-        symbolSize: 7,
-        showSymbol: !isComputed && own.length <= MAX_MARKERS,
-        lineStyle: { type: isComputed || i >= COLORS.length ? 'dashed' : 'solid' },
-        markLine: segments(own.flatMap(({ x, ...m }) => interval(m, isPlottable, (end) => [x, end]))),
-      }
-    }),
-  })
+    width,
+  )
 }
 
 /**
@@ -154,8 +171,8 @@ export function valueAxis(name: string, isLogarithmic: boolean): object {
   }
 }
 
-function categoryAxis(data: readonly string[]): object {
-  const axisLabel = { color: TEXT, interval: 0, width: 280, overflow: 'break' }
+function categoryAxis(data: readonly string[], width = 280): object {
+  const axisLabel = { color: TEXT, interval: 0, width, overflow: 'break' }
   return { ...valueAxis('', false), type: 'category', data, inverse: true, axisLabel }
 }
 
@@ -172,9 +189,9 @@ function segments(data: readonly object[]): object {
   return { data, symbol: 'none', precision: -1, silent: true, label: { show: false }, lineStyle: { type: 'solid' } }
 }
 
-/** Renders ECharts options as SVG, in the report's width and colors. */
-export function render(height: number, option: EChartsCoreOption): string {
-  const chart = init(null, null, { renderer: 'svg', ssr: true, width: WIDTH, height })
+/** Renders ECharts options as SVG, in the report's colors. */
+export function render(height: number, option: EChartsCoreOption, width: number = WIDTH): string {
+  const chart = init(null, null, { renderer: 'svg', ssr: true, width, height })
   try {
     chart.setOption({ animation: false, color: COLORS, backgroundColor: 'var(--card, #ffffff)', ...option })
     // The style element and the attributes below serve only hover effects and client-side hydration.

@@ -3,7 +3,7 @@ import type { Measurements } from '../experiment.ts'
 import { type Figure, measurementOf } from '../figure.ts'
 import { formatBand, formatInterval, formatNumber, formatQuantity } from '../format-number.ts'
 import { groupClaims, unitOf } from '../group-claims.ts'
-import { figureChart, ratioChart } from './charts.ts'
+import { figureChart, PHONE_WIDTH, ratioChart } from './charts.ts'
 import { html, Markup, type TemplateValue } from './markup.ts'
 import { STYLE } from './style.ts'
 import { verdictBadge } from './verdict-badge.ts'
@@ -48,7 +48,8 @@ export function figureSection(figure: Figure, measurements: Measurements): Marku
     })
   const labels = series.map(({ label }) => label)
   const description = `${title}. ${yLabel && `${yLabel} against ${xLabel}: `}${labels.join('; ')}. The table has the numbers.`
-  return html`<figure class="beside">${image(figureChart(figure, measurements), description)}
+  const charts = figureChart(figure, measurements) + figureChart(figure, measurements, PHONE_WIDTH)
+  return html`<figure class="beside">${image(charts, description)}
 <div class="scroll" role="region" tabindex="0" aria-label="${title}, as a table">${table('numbers', [xLabel || 'Case', ...labels], rows)}</div></figure>`
 }
 
@@ -70,7 +71,8 @@ export function table(css: string, titles: readonly string[], all: readonly (rea
   const header = titles.filter(isUsed)
   const rows = all.map((row) => row.filter(isUsed))
   const body = rows.map(
-    ([first, ...cells]) => html`<tr><th scope="row">${first}</th>${cells.map((cell) => html`<td>${cell}</td>`)}</tr>`,
+    ([first, ...cells]) =>
+      html`<tr><th scope="row">${first}</th>${cells.map((cell, i) => html`<td data-title="${header[i + 1]}">${cell}</td>`)}</tr>`,
   )
   return html`<table class="${css}"><thead><tr>${header.map((name) => html`<th scope="col">${name}</th>`)}</tr></thead><tbody>${body}</tbody></table>`
 }

@@ -47,6 +47,7 @@ section { background: var(--card); border: 1px solid var(--line); border-radius:
 .setup dd { margin: 0; }
 figure { margin: 1.5rem 0 0; }
 .chart svg { display: block; width: 100%; max-width: 720px; height: auto; }
+.chart > svg + svg { display: none; }
 .beside { display: grid; grid-template-columns: minmax(0, 3fr) minmax(0, 2fr); gap: 1rem 1.5rem; align-items: start; }
 .scroll { overflow: auto; max-height: 25rem; border: 1px solid var(--line); border-radius: .4rem; }
 .numbers { width: 100%; font-size: .85rem; }
@@ -61,9 +62,20 @@ figure { margin: 1.5rem 0 0; }
 @media (max-width: 50rem) {
   .beside { grid-template-columns: minmax(0, 1fr); }
   section { padding: 1rem; }
-  .chart { overflow-x: auto; } .chart svg { min-width: 34rem; }
   .contents th:nth-child(2), .contents td:nth-child(2) { display: none; }
   .contents .badge { white-space: normal; }
+}
+@media screen and (max-width: 36rem) {
+  body { padding: 1rem .5rem 2rem; overflow-wrap: break-word; }
+  h1 { font-size: 1.6rem; }
+  section { padding: .8rem; }
+  .chart > svg { display: none; } .chart > svg + svg { display: block; }
+  .numbers { font-size: .75rem; } .numbers th, .numbers td { padding: .2rem; font-weight: 400; }
+  .contents tbody th { white-space: normal; }
+  .claims thead, .claims td:empty { display: none; }
+  .claims tr { display: block; padding: .5rem 0; border-top: 1px solid var(--line); }
+  .claims tbody th, .claims td { display: block; width: auto; min-width: 0; padding: 0; border: 0; }
+  .claims td::before { content: attr(data-title) ": "; color: var(--quiet); }
 }
 @media print {
   :root { --page: #fff; --card: #fff; --text: #000; --quiet: #444; --line: #bbb; --band: #e6eef9; --accent: #c96a00;
