@@ -3,11 +3,6 @@ on:
   schedule:
     - cron: '17 2 * * *'
   workflow_dispatch:
-  workflow_call:
-    inputs:
-      targets:
-        description: With `report`, a missed speed target is a warning instead of a failure.
-        type: string
 permissions:
   contents: read
 jobs:
@@ -19,8 +14,6 @@ jobs:
   checks:
     runs-on: ubuntu-latest
     timeout-minutes: 75
-    env:
-      HEARSAY_TARGETS: ${{ inputs.targets }}
     strategy:
       fail-fast: false
       matrix:

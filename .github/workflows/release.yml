@@ -62,16 +62,45 @@ jobs:
       - id: passed
         run: echo "$(dpkg --print-architecture)=passed" >> "$GITHUB_OUTPUT"
 
-  # This includes the workflow `test`.
-  nightly:
-    needs: [pack, package]
-    uses: ./.github/workflows/nightly.yml
-    with:
-      targets: report # only correctness blocks a release
+  test:
+    needs: pack
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    strategy:
+      fail-fast: false
+      matrix:
+        node: ['20.19', '22', '24', '26']
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: ${{ matrix.node }}
+      - run: npm test
+
+  # The installed packages, and the safety of data. The workflow `nightly` runs all other checks.
+  checks:
+    needs: pack
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    env:
+      HEARSAY_TARGETS: report # only correctness blocks a release
+    strategy:
+      fail-fast: false
+      matrix:
+        check: [consumer, whole-node, sharded-map, durability, single-server, sessions]
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: '24'
+      # The checks fetch Redis and other versions of Node.js from conda-forge.
+      - uses: mamba-org/setup-micromamba@v2
+      # The network namespaces need root.
+      - run: sudo --preserve-env env "PATH=$PATH" npm run verify -- ${{ matrix.check }}
 
   # This job may publish, so it installs nothing and runs no code of a dependency.
   npm:
-    needs: nightly
+    needs: [package, test, checks]
     runs-on: ubuntu-latest
     timeout-minutes: 15
     environment: release

@@ -132,7 +132,7 @@ const { values, positionals } = parseArgs({
 const [rounds = 0, warmUp = 0] = integers('rounds or warm-up', [values.rounds, values['warm-up']], 1, 1e7)
 const rates = integers('rate', values.rate, 1, 100_000)
 const systems: readonly System[] = ['redis', ...select(SYSTEMS, String, positionals)]
-const median = (numbers: readonly number[]): string => summarize(numbers).median.toFixed(2)
+const median = (numbers: readonly number[]): number => summarize(numbers).median
 
 await runIn(values, async () => {
   const folder = mkdtempSync(join(tmpdir(), 'hearsay-service-'))
@@ -151,7 +151,10 @@ await runIn(values, async () => {
   }
 })
 
-/** Prints each system's figures, and in parentheses their ratios to those of the first. */
+/**
+ * Prints each system's figures, and in parentheses their ratios to those of the first. A figure is the first system's
+ * median times that ratio. Separate medians can come from rounds in which the machine had different speeds.
+ */
 async function compare(
   services: readonly Service[],
   count: number,
@@ -178,7 +181,7 @@ async function compare(
       const cells = FIGURES.map((title, figure) => {
         const of = (row: number[][], index: number): number => row[index]?.[figure] ?? 0
         const ratio = median(results.map((row) => of(row, i) / of(row, 0)))
-        return `${title} ${median(results.map((row) => of(row, i)))} ms (${ratio})`
+        return `${title} ${(ratio * median(results.map((row) => of(row, 0)))).toFixed(2)} ms (${ratio.toFixed(2)})`
       })
       console.log(`  ${system.padEnd(20)} ${cells.join(', ')}`)
     }

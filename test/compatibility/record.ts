@@ -1,4 +1,5 @@
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join, relative } from 'node:path'
 import { gzipSync } from 'node:zlib'
@@ -9,11 +10,11 @@ import { createIdentities } from './identities.ts'
 import { MODES, recordSession } from './sessions.ts'
 import { recordMessages, wireFormats } from './wire-formats.ts'
 
-// Records the fixtures of the current version. It never replaces existing ones.
+// Records the fixtures of the current version. It never replaces those of a released version.
 const folder = fixtureFolder(VERSION)
-if (existsSync(folder)) {
-  const advice = 'If that version is released, set the next one first. Otherwise delete the folder.'
-  process.stderr.write(`test/compatibility/${VERSION} exists. ${advice}\n`)
+if (execFileSync('git', ['tag', '--list', `v${VERSION}`]).length > 0) {
+  const advice = 'Set the next version first, with "node tools/release.mjs version X.Y.Z".'
+  process.stderr.write(`Version ${VERSION} is released, so its fixtures must not change. ${advice}\n`)
   process.exit(1)
 }
 
@@ -28,7 +29,7 @@ for (const mode of MODES) files.set(`${mode}-session.json`, toLines(await record
 const scratch = mkdtempSync(join(tmpdir(), 'hearsay-fixtures-'))
 await recordDisk(scratch, identities)
 for (const entry of readdirSync(scratch, { recursive: true, withFileTypes: true })) {
-  if (!entry.isFile() || entry.name.endsWith('lock')) continue
+  if (!entry.isFile() || entry.name.endsWith('lock') || entry.name === '.gitignore') continue
   const path = join(entry.parentPath, entry.name)
   const name = join('disk', relative(scratch, path))
   if (name.endsWith('.mdb'))
@@ -37,6 +38,7 @@ for (const entry of readdirSync(scratch, { recursive: true, withFileTypes: true 
 }
 rmSync(scratch, { recursive: true })
 
+rmSync(folder, { recursive: true, force: true })
 for (const [name, contents] of files) {
   mkdirSync(dirname(join(folder, name)), { recursive: true })
   writeFileSync(join(folder, name), contents)

@@ -1,17 +1,22 @@
 import { once } from 'node:events'
-import { readdirSync, readFileSync } from 'node:fs'
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { json } from 'node:stream/consumers'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { parse } from 'yaml'
 import { VERSION } from '../../packages/agent/src/version.ts'
 import { unknownVariableWarnings } from '../../packages/common/src/settings/variables.ts'
+import { blocksOf } from '../docs/blocks.ts'
 import { inProject, PROJECT } from '../support/project.ts'
 import { runProgram } from '../support/run-program.ts'
 import { requirePeer } from '../support/skips.ts'
+import { listChecks } from '../verify/suites.ts'
 import { PACKAGE_FOLDERS, ScratchRepository } from './scratch-repository.ts'
+
+const CONTRIBUTING = readFileSync(inProject('CONTRIBUTING.md'), 'utf8')
 
 /** The parts of an upload that these tests read. */
 interface Upload {
@@ -25,7 +30,14 @@ interface Job {
   readonly env?: object
   readonly with?: Readonly<Record<string, unknown>>
   readonly 'continue-on-error'?: unknown
-  readonly strategy?: { readonly matrix: { readonly include?: readonly Readonly<Record<string, unknown>>[] } }
+  readonly needs?: unknown
+  readonly strategy?: {
+    readonly matrix: {
+      readonly include?: readonly Readonly<Record<string, unknown>>[]
+      readonly node?: unknown
+      readonly check?: unknown
+    }
+  }
   readonly steps?: readonly Job[]
 }
 
@@ -46,16 +58,24 @@ describe('the release workflow', () => {
   const release = jobsOf('release')
   const nightly = jobsOf('nightly')
 
+  it('publishes only after the tests on each Node.js, and the checks that CONTRIBUTING.md lists', () => {
+    expect(release['npm']?.needs).toEqual(['package', 'test', 'checks'])
+    const versions = JSON.stringify(release['test']?.strategy?.matrix.node).replaceAll(',', ', ')
+    expect(jobsOf('test')['test']?.strategy?.matrix.node).toContain(versions)
+    const documented = /^\* The checks .*/m.exec(CONTRIBUTING)?.[0].match(/(?<=`)[a-z-]+(?=`)/g)
+    expect(release['checks']?.strategy?.matrix.check).toEqual(documented)
+    expect(listChecks().map(({ name }) => name)).toEqual(expect.arrayContaining(documented ?? []))
+  })
+
   it('only reports speed targets', () => {
-    expect(release['nightly']?.with).toEqual({ targets: 'report' })
-    expect(nightly['checks']?.env).toEqual({ HEARSAY_TARGETS: '${{ inputs.targets }}' })
+    expect(release['checks']?.env).toEqual({ HEARSAY_TARGETS: 'report' })
   })
 
-  it('sets no variable that a node warns about, because any warning fails the soak', () => {
-    expect(unknownVariableWarnings([], { ...nightly['checks']?.env })).toEqual([])
+  it('sets no variable that a node warns about, because a warning fails some checks', () => {
+    expect(unknownVariableWarnings([], { ...release['checks']?.env, ...nightly['checks']?.env })).toEqual([])
   })
 
-  it('is blocked by every job, except on an untried platform', () => {
+  it('ignores no failure, except on an untried platform', () => {
     const jobs = [release, nightly, jobsOf('test')].flatMap((workflow) => Object.entries(workflow))
     const optional = jobs.filter(([, job]) => 'continue-on-error' in job)
     expect(optional.map(([name]) => name)).toEqual(['package', 'other-systems'])
@@ -76,6 +96,31 @@ describe('the release workflow', () => {
     expect(step('build')?.with?.['platforms']).toMatch(/steps\.arm64\.outcome == 'success' .* \|\| 'linux\/amd64'/)
     expect(release['announce']?.steps?.[0]?.with).toMatchObject({ pattern: 'release*' })
     expect(JSON.stringify(release['announce'])).not.toContain('arm')
+  })
+})
+
+describe('the steps of the first release', () => {
+  it('run as written in a fresh clone, up to the dry run of publishing', { timeout: 600_000 }, async () => {
+    const clone = mkdtempSync(join(tmpdir(), 'hearsay-clone-'))
+    onTestFinished(() => rmSync(clone, { recursive: true, force: true }))
+    const shell = (script: string) =>
+      runProgram('bash', ['-ec', script], {
+        cwd: clone,
+        env: { VERSION, REPOSITORY: 'acme/gossip' },
+        timeoutMs: 550_000,
+      })
+    const steps = blocksOf('CONTRIBUTING.md', CONTRIBUTING).find(({ code }) => code.includes('--dry-run'))?.code
+    const { code, stdout, stderr } = await shell(`
+      git -C '${PROJECT}' ls-files -z --cached --others --exclude-standard | tar -C '${PROJECT}' --null --ignore-failed-read -cT - | tar -x
+      git init --quiet; git config user.name test; git config user.email test@example.org
+      git add --all; git commit --quiet --message start
+      ${/`(node \S+ remove-note)`/.exec(CONTRIBUTING)?.[1]}
+      ${steps}`)
+    expect(code, stderr).toBe(0)
+    const names = ['hearsay', 'hearsay-agent', 'hearsay-extras', 'hearsay-lab']
+    expect(stdout.match(/^\+ \S+/gm)?.sort()).toEqual(names.map((name) => `+ ${name}@${VERSION}`).sort())
+    expect((await shell('git status --porcelain --ignored test/compatibility; git status --porcelain')).stdout).toBe('')
+    expect((await shell('git tag "v$VERSION"; npm run fixtures')).stderr).toContain('must not change')
   })
 })
 
