@@ -120,7 +120,9 @@ async function step(name: string, action: () => Promise<unknown>): Promise<void>
   const browse = async (server: Server): Promise<void> => {
     for (; !end.signal.aborted; await sleep(200)) {
       const startedAt = performance.now()
-      await visit(server).catch((error: Error) => server === healthy && problems.add(`${error.message} ${error.cause}`))
+      await visit(server).catch(
+        (error: Error) => server === healthy && problems.add(`${error.message} ${String(error.cause)}`),
+      )
       if (server === healthy) slowestMs = Math.max(slowestMs, performance.now() - startedAt)
     }
   }

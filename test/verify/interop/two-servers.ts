@@ -1,7 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { blocksOf } from '../../docs/blocks.ts'
+import { type Block, blocksOf } from '../../docs/blocks.ts'
 import type { StepResult } from '../../interop/two-servers/site-process.ts'
 import { Project, pack } from '../../release/consumer/npm-project.ts'
 import { networkNamespacePrefix } from '../../support/network-namespace.ts'
@@ -38,7 +38,7 @@ export const check: Check = {
       const project = new Project(join(root, 'shop'), node, report, signal)
       const tarballs = await pack(['hearsay'], join(root, 'packed'), report, signal)
       await project.install('--ignore-scripts', ...tarballs, ...PACKAGES, PM2)
-      const [{ declarations = '', code = '' } = {}] = blocksOf(GUIDE, readFileSync(inProject(GUIDE), 'utf8'))
+      const [{ declarations, code }] = blocksOf(GUIDE, readFileSync(inProject(GUIDE), 'utf8')) as [Block]
       const adapted = code.replace("'127.0.0.1'", "'10.0.0.254'").replace('const server =', `${LOGIN}$&`)
       project.write('server.mjs', `${declarations}\n${adapted}`)
 

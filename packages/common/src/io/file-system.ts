@@ -17,7 +17,7 @@ export interface FileSystem {
   /** Removes a file, if it exists. */
   remove(path: string): Promise<void>
   /** Creates a folder that only its owner can access, unless it exists. The parent folder must exist. */
-  createFolder(path: string): Promise<unknown>
+  createFolder(path: string): Promise<void>
   /** Returns the names of the entries in a folder. */
   list(path: string): Promise<string[]>
   /** Makes the creation or renaming of a file durable, by flushing the folder that contains it. */

@@ -37,7 +37,7 @@ export const NODE_FILES: FileSystem = {
     }),
   rename: (from, to) => assertMayWrite(to).then(() => rename(from, to)),
   remove: (path) => assertMayWrite(path).then(() => rm(path, { force: true })),
-  createFolder,
+  createFolder: async (path) => void (await createFolder(path)),
   list: (path) => readdir(path),
   syncFolderOf: (path) => flushFolder(dirname(path)),
   freeBytes: (path) =>

@@ -95,7 +95,7 @@ describe('a node without settings', () => {
     await using node = await createNode({ plugins: [shardedMap()] })
     const store = new SessionStore(node.shardedMap('sessions', { maxBytes: 500_000 }))
     for (let user = 0; user < 1000; user++) {
-      await store.set(`id-${user}`, { cookie: {}, profile: 'x'.repeat(500) } as never)
+      await store.set(`id-${user}`, { cookie: {}, profile: 'x'.repeat(500) })
       await store.get(`id-${user}`)
     }
     await waitUntil('the eviction is printed', () => printed().includes('ERR_STORE_FULL'))
