@@ -124,7 +124,10 @@ const STANDALONE = [
   {
     name: 'nitro',
     packages: ['nitropack@2.14.0'],
-    route: ['routes/count.mjs', `${COUNTER}export default defineEventHandler(count)`],
+    route: [
+      'routes/count.mjs',
+      `import { defineEventHandler } from 'h3'\n${COUNTER}export default defineEventHandler(count)`,
+    ],
     output: ['.output', 'server/index.mjs'],
   },
 ] as const
