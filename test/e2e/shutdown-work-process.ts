@@ -19,7 +19,10 @@ const mode = process.argv[2] ?? ''
 const fault = process.env['FAULT']
 if (mode === 'PM2') {
   process.env['pm_id'] = '0'
-  process.on('unhandledRejection', function uncaughtListener() {}) // as in PM2's ProcessContainer.js
+  // As in PM2's ProcessContainer.js.
+  process.on('unhandledRejection', function uncaughtListener() {
+    console.log('PM2 has logged a rejection')
+  })
 }
 
 if (mode.startsWith('cluster') && cluster.isPrimary) {
@@ -132,7 +135,7 @@ async function serve(): Promise<void> {
     void Promise.reject(new Error('a bug'))
   })
   if (fault === 'exit') process.on('SIGTERM', () => process.exit(0))
-  if (fault === 'late write' && mode === 'http') node.on('close', () => void done.set('late', ''))
+  if (fault === 'late write' && mode !== 'socket.io') node.on('close', () => void done.set('late', ''))
   if (fault === 'handled') process.on('unhandledRejection', () => console.log('handled'))
   await Promise.all([counts.ready(), done.ready()])
   console.log('port', (server.address() as AddressInfo).port)

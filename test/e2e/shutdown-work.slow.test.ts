@@ -231,6 +231,14 @@ describe.concurrent('the exit code is 1', () => {
     await expectExit(1)
   })
 
+  it('after a rejection during the shutdown, which PM2 does not log again', async (context) => {
+    const { service, expectExit } = await start('PM2', context, 'late write')
+    service.signal('SIGTERM')
+    await expectExit(1)
+    expect(service.output).toContain('ERR_CLOSED')
+    expect(service.output).not.toContain('PM2 has logged')
+  })
+
   it('after a handler has thrown, without a wait for its response', async (context) => {
     const { service, url, expectExit } = await start('http', context)
     fetch(`${url}/throw`).catch(() => {})

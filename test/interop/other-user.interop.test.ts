@@ -93,7 +93,9 @@ describe('another OS user', () => {
     const { stdout } = await asOtherUser([...MAY_READ_CHECKOUT, process.execPath, '--input-type=module', '-e', code])
     expect(JSON.parse(stdout)).toMatchObject({ joined: [], failed: [{ address: node.address }] })
     if (dataDir === undefined) return
-    expect((await asOtherUser(['cat', join(dataDir, 'key')], { LC_ALL: 'C' })).stderr).toContain('Permission denied')
+    expect((await asOtherUser(['cat', join(dataDir, '.key.pem')], { LC_ALL: 'C' })).stderr).toContain(
+      'Permission denied',
+    )
   })
 
   // regression: planted-file-becomes-a-session
@@ -101,7 +103,7 @@ describe('another OS user', () => {
     const dataDir = join(shared, 'planted-data')
     await asOtherUser(['mkdir', '-m', '700', dataDir])
     await expect(createNode({ dataDir })).rejects.toThrow(`belongs to user ${OTHER_USER}`)
-    await asOtherUser(['touch', join(dataDir, 'key')])
+    await asOtherUser(['touch', join(dataDir, '.key.pem')])
     chownSync(dataDir, 0, 0)
     await expect(createNode({ dataDir })).rejects.toThrow(`belongs to user ${OTHER_USER}`)
   })

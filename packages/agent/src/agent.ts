@@ -10,7 +10,7 @@ import {
   type NodeWarning,
   type ReplicatedStore,
 } from 'hearsay'
-import { checkOptions, errorMessage, TIMEOUT } from 'hearsay-common'
+import { checkOptions, errorMessage, shellQuote, TIMEOUT } from 'hearsay-common'
 import { DEFAULTS, folderGuard, observeMetrics, type OpenTelemetryMeter } from 'hearsay/unstable/admin'
 import type { AnyPlugin } from 'hearsay/plugin-api'
 import type { StrongStore } from 'hearsay/plugins'
@@ -521,12 +521,12 @@ export async function createAgent(options: AgentOptions = {}): Promise<Agent> {
   dnsSettings(options.dns)
   checkLeaveTimeout(options)
   checkFederation(options)
-  const plugins = [...strongStorePlugins(options), storeInvitations(), kvPeers(), agentFaults()]
+  const plugins = [...strongStorePlugins(options), storeInvitations(), kvPeers(), agentFaults(), majorityRestart]
   const lock = dataDir === undefined ? undefined : await openDataDir(dataDir, options.datacenter)
   return startAgent(options, plugins, lock).catch(async (error: unknown) => {
     await lock?.close()
     if (dataDir === undefined || (error as HearsayError).code !== 'ERR_FOREIGN_CLUSTER') throw error
-    const advice = `give this agent the same key, label and seeds as that cluster, or use another directory; to merge it into this cluster, run "find ${dataDir} -type f '(' -name cluster -o -name .cluster.json ')' -delete"`
+    const advice = `give this agent the same key, label and seeds as that cluster, or use another directory; to merge it into this cluster, run "find ${shellQuote(dataDir)} -type f '(' -name cluster -o -name .cluster.json ')' -delete"`
     throw new HearsayError('ERR_FOREIGN_CLUSTER', `${dataDir} has the data of another cluster: ${advice}`, {
       cause: error,
     })
@@ -547,6 +547,15 @@ function unlessAborted(work: Promise<void>, signal: AbortSignal | undefined): Pr
     signal?.addEventListener('abort', abort, { once: true })
     work.then(resolve, reject)
   })
+}
+
+/** Brings DNS back soon after a power cut. Unlike an application, an agent has no maps or singletons that wait for a member. */
+const majorityRestart: AnyPlugin = {
+  name: 'majority-restart',
+  setup({ membership }) {
+    membership.restartWithMajority()
+    return {}
+  },
 }
 
 async function startAgent(options: AgentOptions, plugins: AnyPlugin[], lock: DataDirLock | undefined): Promise<Agent> {

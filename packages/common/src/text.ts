@@ -109,3 +109,8 @@ export function parseDuration(text: string, unit: DurationUnit): number | undefi
 export function copyString(text: string): string {
   return ` ${text}`.slice(1)
 }
+
+/** Quotes a path for a shell command that a message suggests, unless the path needs no quotes. */
+export function shellQuote(path: string): string {
+  return /^[\w./@:+-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`
+}

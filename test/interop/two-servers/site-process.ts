@@ -137,7 +137,7 @@ async function step(name: string, action: () => Promise<unknown>): Promise<void>
 
 await healthy.deploy({})
 await healthy.untilReady()
-const key = JSON.parse(readFileSync(`${healthy.folder}/disk/hearsay/key`, 'utf8')) as string
+const key = JSON.parse(readFileSync(`${healthy.folder}/disk/hearsay/.key.pem`, 'utf8')) as string
 const shared = { HEARSAY_KEY: key, HEARSAY_BIND: '0.0.0.0:7946', HEARSAY_PORT_COUNT: '16' }
 const settings = { ...shared, HEARSAY_JOIN: `${healthy.ip},${sick.ip}` }
 

@@ -39,7 +39,7 @@ export const check: Check = {
       const tarballs = await pack(['hearsay'], join(root, 'packed'), report, signal)
       await project.install('--ignore-scripts', ...tarballs, ...PACKAGES, PM2)
       const [{ declarations, code }] = blocksOf(GUIDE, readFileSync(inProject(GUIDE), 'utf8')) as [Block]
-      const adapted = code.replace("'127.0.0.1'", "'10.0.0.254'").replace('const server =', `${LOGIN}$&`)
+      const adapted = code.replace("'loopback'", "'10.0.0.254'").replace('const server =', `${LOGIN}$&`)
       project.write('server.mjs', `${declarations}\n${adapted}`)
 
       const command = [process.execPath, builtScript('test/interop/two-servers/site-process.js'), project.folder, node]

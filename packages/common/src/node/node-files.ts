@@ -112,9 +112,13 @@ export async function createFolder(folder: string): Promise<boolean> {
   let isNew = true
   await mkdir(folder, { mode: 0o700 }).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT')
-      throw new HearsayError('ERR_NO_SUCH_FILE', `cannot create ${folder}: create its parent directory first`, {
-        cause: error,
-      })
+      throw new HearsayError(
+        'ERR_NO_SUCH_FILE',
+        `cannot create ${folder}: its parent directory does not exist, so correct the path or create that directory`,
+        {
+          cause: error,
+        },
+      )
     if (error.code !== 'EEXIST') throw error
     isNew = false
   })

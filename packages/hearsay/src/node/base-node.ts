@@ -144,7 +144,7 @@ export interface BaseNode extends EventEmitter<BaseNodeEvents>, AsyncDisposable 
    * leave to be gossiped. Further calls return the result of the first call.
    *
    * @returns The stores, CRDTs, messages and payloads whose handover was not confirmed by any peer. Each is also
-   *   reported as an `ERR_UNCONFIRMED` warning.
+   *   reported as an `ERR_UNCONFIRMED` warning, except a sharded map that ran out of time with its keys on disk.
    * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid. The node then keeps running. `ERR_CLOSED` if
    *   the node has stopped after an `ERR_INVARIANT` warning, and so could not hand its state over.
    * @example

@@ -117,10 +117,11 @@ export class PluginRegistry {
     const cancelWrapUp = host.schedule(0.4 * timeoutMs, () => wrapUp.abort())
     await this.#runInReverse('leave', timeoutMs / 2, wrapUp.signal)
     cancelWrapUp()
-    const report = (state: UnconfirmedState): void => {
+    const report = ({ isQuiet, ...state }: UnconfirmedState): void => {
       if (ofHandles.delete(keyOf(state))) return
       unconfirmed.push(state)
-      warn({ code: 'ERR_UNCONFIRMED', message: state.message, subject: `${state.kind} "${state.name}"` })
+      if (isQuiet === undefined)
+        warn({ code: 'ERR_UNCONFIRMED', message: state.message, subject: `${state.kind} "${state.name}"` })
     }
     await this.#drain({ signal: this.#draining.signal, report })
     cancelTimeout()

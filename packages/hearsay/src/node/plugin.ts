@@ -321,6 +321,11 @@ export interface PluginMembership {
   /** @internal Keeps the smaller side of a partition from starting a cluster. Call it during `setup`. */
   requireQuorum(): void
   /**
+   * @internal Lets the node start a cluster without waiting for silent seeds, once most members of its snapshot and
+   * most of its seeds have returned. Call it during `setup`.
+   */
+  restartWithMajority(): void
+  /**
    * @internal Returns how long the node has waited for its seeds before it had a cluster, in milliseconds. After
    * `bootstrap()`, all but a grace period of the longest wait counts as over.
    */

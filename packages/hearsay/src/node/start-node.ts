@@ -639,6 +639,7 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
         resolve: (host, port) => network.resolve(host, port),
         setFormerMembers: (members) => void (this.#seeds.former = members),
         requireQuorum: () => void (this.#seeds.hasQuorum = true),
+        restartWithMajority: () => void (this.#seeds.restartsWithMajority = true),
         seedWaitMs: () => this.#seeds.waitedMs,
         watchExit: (peer, onExit) => this.#watchExit(peer, onExit),
         onMemberList: (listener) => void this.#seeds.listListeners.push(listener),

@@ -5,6 +5,7 @@ import {
   existsSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   realpathSync,
   rmSync,
@@ -59,10 +60,10 @@ function captureWarnings(): () => unknown[] {
 describe('a node without settings', () => {
   it('makes its key private again after a recursive chmod, and warns', async () => {
     await (await start({ dataDir })).close()
-    chmodSync(join(dataDir, 'key'), 0o644)
+    chmodSync(join(dataDir, '.key.pem'), 0o644)
     const warnings = captureWarnings()
     await start({ dataDir })
-    expect([statSync(join(dataDir, 'key')).mode & 0o077, warnings()]).toEqual([0, ['ERR_BAD_KEY']])
+    expect([statSync(join(dataDir, '.key.pem')).mode & 0o077, warnings()]).toEqual([0, ['ERR_BAD_KEY']])
   })
 
   // regression: other-user-rewrites-sessions-of-a-default-node
@@ -134,12 +135,34 @@ describe('a new data directory', () => {
   })
 
   // regression: tailwind-scan-unlocks-the-data-directory
-  it('is ignored by Git, unlike a folder that existed before', async () => {
-    await Promise.all([start({ dataDir }), start({ dataDir: root })])
+  it.for([false, true])('is ignored by Git, unlike a folder with other files (prepared: %s)', async (isPrepared) => {
+    if (isPrepared) mkdirSync(dataDir, { mode: 0o700 })
+    await start({ dataDir })
+    await start({ dataDir: root })
     expect([readFileSync(join(dataDir, '.gitignore'), 'utf8'), existsSync(join(root, '.gitignore'))]).toEqual([
       '*\n',
       false,
     ])
+  })
+})
+
+describe('the key of a data directory', () => {
+  it("is hidden from Express 4's static files, which skip only a last segment with a dot, and from Vite, which skips *.pem", async () => {
+    await start({ dataDir })
+    expect(readdirSync(dataDir).filter((name) => name.includes('key'))).toEqual([expect.stringMatching(/^\..*\.pem$/)])
+  })
+})
+
+describe('the advice about a directory that others can write to', () => {
+  it('quotes a path with a space', async () => {
+    mkdirSync(`${dataDir} old`)
+    chmodSync(`${dataDir} old`, 0o777)
+    await expect(start({ dataDir: `${dataDir} old` })).rejects.toThrow(`"chmod -R go-w '${dataDir} old'"`)
+  })
+
+  it('changes no shared folder such as /tmp', async () => {
+    chmodSync(root, 0o1777)
+    await expect(start({ dataDir: root })).rejects.toThrow(/shared folder: set dataDir to a new subdirectory$/)
   })
 })
 
@@ -148,7 +171,7 @@ describe('the nodes of a data directory', () => {
     const printed = captureWarnings()
     const options = optionsFromEnv({ HEARSAY_DATA_DIR: dataDir })
     await allMeet(await Promise.all([start(options), start(options), start(options)]))
-    expect([dataDir, join(dataDir, 'key')].map((path) => statSync(path).mode & 0o777)).toEqual([0o700, 0o600])
+    expect([dataDir, join(dataDir, '.key.pem')].map((path) => statSync(path).mode & 0o777)).toEqual([0o700, 0o600])
     expect(printed()).toEqual([])
   })
 
@@ -208,7 +231,7 @@ describe('a data directory', () => {
     expect(paths).toEqual([expect.stringMatching(/\/data$/)])
   })
 
-  it.for(['key', 'version'])('is refused if its file "%s" is a named pipe', async (name) => {
+  it.for(['.key.pem', 'version'])('is refused if its file "%s" is a named pipe', async (name) => {
     mkdirSync(dataDir, { mode: 0o700 })
     execFileSync('mkfifo', ['-m', '600', join(dataDir, name)])
     await expect(start({ dataDir })).rejects.toThrow('is not a regular file')
@@ -224,7 +247,7 @@ describe('a data directory', () => {
 
   it('is refused if its key is damaged', async () => {
     await (await start({ dataDir })).close()
-    const path = join(dataDir, 'key')
+    const path = join(dataDir, '.key.pem')
     writeFileSync(path, readFileSync(path).subarray(0, 20))
     await expect(start({ dataDir })).rejects.toThrow(`run "rm ${path}"`)
   })

@@ -1,9 +1,9 @@
 /** Keeps the other accounts of a machine out of a node's cluster and out of its data directory. */
 import { randomBytes, randomUUID } from 'node:crypto'
-import { chmodSync, existsSync, realpathSync, statSync } from 'node:fs'
+import { chmodSync, existsSync, readdirSync, realpathSync, statSync } from 'node:fs'
 import { link, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { HearsayError } from 'hearsay-common'
+import { HearsayError, shellQuote } from 'hearsay-common'
 import { fileError, isDiskFailure, PRIVATE_FILE_MODE } from 'hearsay-common/io'
 import { createFolder, errorCode, flushFolder, NODE_FILES } from 'hearsay-common/node'
 import type { Logger } from '../node/api.ts'
@@ -15,6 +15,13 @@ import { CHECK_MS, privateFolder } from './local-peers.ts'
 import { loadLmdb } from './storage/lmdb-file.ts'
 
 /**
+ * The file with a generated key. A data directory is often inside a project, which a development server may serve. With
+ * their defaults, Express 4 hides only files whose own name starts with a dot, and Vite hides `*.pem`.
+ */
+const KEY_FILE = '.key.pem'
+const STICKY_BIT = 0o1000
+
+/**
  * Creates a data directory if it is missing. Returns its real path, so that a symbolic link cannot be redirected later.
  * @throws {HearsayError} `ERR_FILE` if another account could write to it; `ERR_MISSING_DEPENDENCY`; `ERR_NO_SUCH_FILE`.
  */
@@ -23,24 +30,23 @@ export async function prepareDataDir(path: string, logger: Logger | undefined): 
   try {
     const isNew = await createFolder(path)
     const folder = realpathSync(path)
-    if (isNew) {
-      // An application that expected its existing data would otherwise start empty without a word.
-      if (!tryLog(logger, 'info', { path: folder }, 'created the data directory'))
-        process.stderr.write(`hearsay: created the data directory ${folder}\n`)
-      // The directory will hold the key and the sessions. A failing disk is reported when the node registers.
-      await writeFile(join(folder, '.gitignore'), '*\n').catch(() => {})
-    }
+    // An application that expected its existing data would otherwise start empty without a word.
+    if (isNew && !tryLog(logger, 'info', { path: folder }, 'created the data directory'))
+      process.stderr.write(`hearsay: created the data directory ${folder}\n`)
     // Check the entries too. Another user may have created one before the directory's permissions were corrected.
-    for (const name of ['', 'key', 'maps', 'processes']) assertPrivate(join(folder, name))
+    for (const name of ['', KEY_FILE, 'maps', 'processes']) assertPrivate(join(folder, name))
+    // The flag refuses a symbolic link. A failing disk is reported when the node registers.
+    if (readdirSync(folder).length === 0)
+      await writeFile(join(folder, '.gitignore'), '*\n', { flag: 'wx' }).catch(() => {})
     // Make the key and the maps private again if a recursive chmod, as in some deploy scripts, has opened them to other
     // users. The maps may contain sessions.
-    for (const [name, mode] of Object.entries({ key: PRIVATE_FILE_MODE, maps: 0o700 })) {
+    for (const [name, mode] of Object.entries({ [KEY_FILE]: PRIVATE_FILE_MODE, maps: 0o700 })) {
       const stats = statSync(join(folder, name), { throwIfNoEntry: false })
       if (stats === undefined || (stats.mode & 0o077) === 0) continue
       chmodSync(join(folder, name), mode)
-      const advice = `if they may have, stop all processes that use it, and run "rm ${join(folder, name)}"`
+      const advice = `if they may have, stop all processes that use it, and run "rm ${shellQuote(join(folder, name))}"`
       const warning = `other users could read the key in ${folder}: ${advice}`
-      if (name === 'key') process.emitWarning(warning, { type: 'HearsayWarning', code: 'ERR_BAD_KEY' })
+      if (name === KEY_FILE) process.emitWarning(warning, { type: 'HearsayWarning', code: 'ERR_BAD_KEY' })
     }
     return folder
   } catch (error) {
@@ -52,14 +58,16 @@ function assertPrivate(path: string): void {
   const user = process.geteuid?.()
   const stats = statSync(path, { throwIfNoEntry: false })
   if (user === undefined || stats === undefined || (stats.uid === user && (stats.mode & 0o022) === 0)) return
+  if ((stats.mode & STICKY_BIT) !== 0)
+    throw new HearsayError('ERR_FILE', `${path} is a shared folder: set dataDir to a new subdirectory`)
   // An owner other than root is probably the application's own account, which a chown would lock out.
   const otherOwner =
     stats.uid === 0
-      ? `if you trust its contents, and the application does not run as root, run "chown -R ${user} ${path}"`
+      ? `if you trust its contents, and the application does not run as root, run "chown -R ${user} ${shellQuote(path)}"`
       : `run this process as that user, for example with "sudo -u '#${stats.uid}'"; change the owner only if the application has moved to another user`
   const [problem, advice] =
     stats.uid === user
-      ? ['other users can write to it', `if you trust its contents, run "chmod -R go-w ${path}"`]
+      ? ['other users can write to it', `if you trust its contents, run "chmod -R go-w ${shellQuote(path)}"`]
       : [`it belongs to user ${stats.uid}, and this process runs as user ${user}`, otherOwner]
   const volumes =
     'for a Docker or Kubernetes volume, set dataDir to a new subdirectory of the volume, and with fsGroup, set fsGroupChangePolicy to OnRootMismatch'
@@ -77,7 +85,7 @@ export async function privateKey(
   const own = randomBytes(32).toString('base64')
   const onError = (error: unknown): string => {
     if (isDiskFailure(error)) return own
-    throw fileError(error, `${dataDir}/key`)
+    throw fileError(error, `${dataDir}/${KEY_FILE}`)
   }
   if (dataDir !== undefined) return { key: await shareKey(dataDir, own).catch(onError), plugins: [] }
   const key = isWorker ? await shareWithWorkers(own) : own
@@ -86,7 +94,7 @@ export async function privateKey(
 
 /** Stores a key in a folder, unless the folder has one. Returns the folder's key. */
 async function shareKey(folder: string, key: string): Promise<string> {
-  const path = join(folder, 'key')
+  const path = join(folder, KEY_FILE)
   if (!existsSync(path)) {
     const tempPath = `${path}-${randomUUID()}`
     await writeFile(tempPath, JSON.stringify(key), { mode: PRIVATE_FILE_MODE, flush: true })
@@ -97,7 +105,10 @@ async function shareKey(folder: string, key: string): Promise<string> {
   }
   const stored = readJson(NODE_FILES, path, undefined)
   if (typeof stored === 'string' && /^[\w+/]{43}=$/.test(stored)) return stored
-  throw new HearsayError('ERR_BAD_KEY', `${path} is damaged: stop all processes that use it, and run "rm ${path}"`)
+  throw new HearsayError(
+    'ERR_BAD_KEY',
+    `${path} is damaged: stop all processes that use it, and run "rm ${shellQuote(path)}"`,
+  )
 }
 
 /**

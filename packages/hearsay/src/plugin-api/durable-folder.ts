@@ -1,4 +1,4 @@
-import { HearsayError } from 'hearsay-common'
+import { HearsayError, shellQuote } from 'hearsay-common'
 import type { ClosableStorage } from '../host/host.ts'
 import { type ClusterStamp, toStamp } from '../node/startup/cluster-id.ts'
 import type { Plugin } from '../node/plugin.ts'
@@ -48,7 +48,7 @@ export async function admitFolder(context: Context, folder: string, file: string
 
 /** Returns the error for a folder with the data of `owner`. */
 export function foreignFolderError(folder: string, owner: string, file: string = CLUSTER_FILE): HearsayError {
-  const advice = `give this process the same key, label and seeds as that cluster, or use another folder; only if you have replaced those settings on purpose, stop the processes that use the folder, and run "rm ${folder}/${file}" to keep its data`
+  const advice = `give this process the same key, label and seeds as that cluster, or use another folder; only if you have replaced those settings on purpose, stop the processes that use the folder, and run "rm ${shellQuote(`${folder}/${file}`)}" to keep its data`
   return new HearsayError('ERR_FOREIGN_CLUSTER', `the folder ${folder} has the data of ${owner}: ${advice}`)
 }
 

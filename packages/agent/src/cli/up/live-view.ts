@@ -110,12 +110,14 @@ function arrivals({ lastEvent }: RecentEvents): string {
 
 /** Truncates a line, so that it does not wrap during a redraw. Keeps all of its color escape sequences. */
 function truncate(line: string, width: number): string {
+  const parts = line.match(TOKEN) ?? ([] as string[])
+  const isCut = parts.filter((part) => !part.startsWith(ESCAPE)).length > width
   let shown = 0
   let out = ''
-  for (const [part] of line.matchAll(TOKEN)) {
+  for (const part of parts) {
     const isEscape = part.startsWith(ESCAPE)
     if (!isEscape && shown >= width) continue // later escapes are needed to reset the color
-    out += part
+    out += isCut && !isEscape && shown === width - 1 ? '…' : part
     if (!isEscape) shown++
   }
   return out

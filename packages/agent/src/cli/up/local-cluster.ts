@@ -83,12 +83,15 @@ export class LocalCluster extends EventEmitter<{ line: [line: UpLine] }> impleme
   resume(agent: LocalAgent): void {
     const isPaused = agent.state === 'paused'
     agent.resume()
-    if (isPaused) this.emitLine({ type: 'agent-resumed', name: agent.name })
+    if (!isPaused) return
+    this.#divergedAt = performance.now() // the time that the user has waited is not the cluster's
+    this.emitLine({ type: 'agent-resumed', name: agent.name })
   }
 
   /** Kills an agent if it is running, and starts it again at the same address. */
   async restart(agent: LocalAgent): Promise<void> {
     await this.kill(agent)
+    this.#divergedAt = performance.now()
     const seeds = this.agents.filter((other) => other !== agent && other.state === 'running')
     await this.#startAgent(
       agent,

@@ -151,16 +151,23 @@ describe('a map with a data directory', () => {
       await net.advance(20)
     }
     const unconfirmed = (await net.settle(Promise.all(leaves))).flatMap((result) => result.unconfirmed)
-    expect([unconfirmed, codesOf(servers.at(1)), codesOf(servers.at(2))]).toEqual([[], [], []])
+    const message = expect.stringContaining('but its keys are in the data directory')
+    expect(unconfirmed).toMatchObject(leaves.map(() => ({ reason: 'timeout', isOnDisk: true, message })))
+    expect([servers.at(1).warnings, servers.at(2).warnings]).toEqual([[], []])
     expect([await servers.keys(servers.at(0)), servers.losses]).toEqual([KEYS, 0])
   })
 
-  it("says that the keys are on the disk if a host's last member runs out of time for its handover", async () => {
-    const servers = await filled(2, 2)
-    servers.net.block(servers.at(0).node, 1500)
-    const { unconfirmed } = await servers.net.settle(servers.at(1).node.leave({ timeoutMs: 500 }))
-    const message = expect.stringContaining("its keys are in this host's data directory")
-    expect(unconfirmed).toMatchObject([{ reason: 'timeout', isOnDisk: true, message }])
+  it('reports a handover that ends while the only successor is still opening the map', async () => {
+    const servers = await filled('one host')
+    const { net } = servers
+    const slow = slowStorage(
+      () => 4000,
+      () => {},
+    )
+    await servers.launch(1, { disk: new MemoryDisk(), join: 'n0', plugins: [slow] })
+    await net.advance(1000)
+    const { unconfirmed } = await net.settle(servers.at(0).node.leave({ timeoutMs: 500 }))
+    expect(unconfirmed).toMatchObject([{ reason: 'timeout', isOnDisk: true }])
   })
 
   it('lets a surviving worker read the copies of those that were killed', async () => {
@@ -219,6 +226,7 @@ describe('a map with a data directory', () => {
     servers.disk(0).remove(`${folder}/${(await files.list(folder)).join()}`)
     await servers.net.advance(10_000)
     expect([servers.at(0).warnings, codesOf(servers.at(0))]).toEqual([['ERR_MAP_FILE'], ['ERR_FILE']])
+    expect(await servers.stop([0])).toMatchObject([{ reason: 'no-peer', isOnDisk: false }])
   })
 
   it('lets size() wait until the disk is open', async () => {

@@ -197,28 +197,26 @@ export class Holder extends BaseRing<ShardedMapEvents> {
   }
 
   /**
-   * Reports the keys that this node could not hand over. Keys on the disk are reported only if the map keeps running
-   * on other hosts, and no member on this host remains to read them.
+   * Reports the keys that this node could not hand over. Keys that are safe on the disk are left out if there was no
+   * other member to take them, unless a member with a sick disk makes it look as if there were. After a timeout, they
+   * cause no warning: the remaining members read them or have backups, and warn themselves if any are missing.
    */
   override conclude(keys: readonly string[]): UnconfirmedState[] {
+    const { settings, ownership } = this.context
     const state = {
       ...this.reportKeys(keys, keys.length < MAX_REPORTED_KEYS ? '' : ' or more'),
-      isOnDisk: this.#disk === 'open',
+      isOnDisk: this.#disk === 'open' && this.options.storage?.directory.finding === undefined,
     }
     if (keys.length === 0) return []
     if (!state.isOnDisk) return [state]
-    const { membership } = this.plugin
+    if (state.reason === 'timeout' || ownership.hasWaitingPeer) {
+      const message = `${settings.subject}: its handover ran out of time, but its keys are in the data directory`
+      return [{ ...state, reason: 'timeout', message, isQuiet: true }]
+    }
     const sick = this.#replication.sickMembers
-    const hasSuccessorOnHost = this.context.ownership.members.some(
-      ({ peer, candidate }) =>
-        candidate.weight > 0 && (membership.isSameHost(membership.self, peer) || this.#replication.isOnThisHost(peer)),
-    )
-    if (state.reason === 'no-peer' ? sick.length === 0 : hasSuccessorOnHost) return []
-    const problem =
-      state.reason === 'no-peer'
-        ? `its keys are only in this host's data directory, because the disk of ${listNames(sick)} is failing`
-        : "its keys are in this host's data directory, but the time ran out before other hosts had confirmed them all"
-    return [{ ...state, message: `${this.context.settings.subject}: ${problem}: start this host again soon` }]
+    if (sick.length === 0) return []
+    const problem = `its keys are only in this host's data directory, because the disk of ${listNames(sick)} is failing`
+    return [{ ...state, message: `${settings.subject}: ${problem}: start this host again soon` }]
   }
 
   override describeWait(): string {

@@ -127,7 +127,8 @@ export class MapDirectory implements Directory {
     const { host, warn } = this.#context
     const subject = this.#subject
     const message = `${subject} is no longer stored on this node, because ${path} has been removed or replaced`
-    const advice = 'keep the data directory outside the folders that a deploy replaces, and restart the process'
+    const advice =
+      'keep the data directory outside the folders that a deploy replaces; a restart then stores the map again, but loses the keys that no other host has'
     const check = async (): Promise<void> => {
       const status = await host.files.stat(path).catch(() => ({ id }))
       if (this.#isClosed) return

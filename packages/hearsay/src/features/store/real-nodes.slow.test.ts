@@ -47,7 +47,7 @@ describe('stores over real sockets', () => {
 
   it('reject a folder whose parent does not exist', async () => {
     const opening = (await make('a', {})).store('inventory', { durable: '/some/folder' })
-    await expect(opening).rejects.toThrow('cannot create /some/folder: create its parent directory first')
+    await expect(opening).rejects.toThrow('cannot create /some/folder: its parent directory does not exist')
   })
 
   it('survive a restart when durable', async () => {

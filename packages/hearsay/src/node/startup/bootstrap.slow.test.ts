@@ -3,6 +3,7 @@ import { type DataNetwork, dataNetwork, type DataNode } from '../../../../../tes
 import { createProbes } from '../../index.ts'
 import { cache, ring, singleton } from '../../plugins.ts'
 import { MemoryDisk, type VirtualNodeOptions, virtualNetwork } from '../../testing/index.ts'
+import type { Plugin } from '../plugin.ts'
 import { VirtualHost } from '../../testing/virtual-host.ts'
 import { bySize } from '../../../../../test/support/size.ts'
 
@@ -250,17 +251,22 @@ describe('a cold start without one machine', () => {
     expect(restarted.map(aliveCount)).toEqual(restarted.map(() => size - 1))
   })
 
-  it('needs only the grace period if most of the snapshot and most machines have returned', async () => {
+  const agent: Plugin = { name: 'agent', setup: ({ membership }) => (membership.restartWithMajority(), {}) }
+  it.for([
+    { who: 'two of three agents', plugins: [agent], size: 3, lost: 1, waitMs: 4000 },
+    { who: 'three of five agents, with one of three seeds,', plugins: [agent], size: 5, lost: 2, waitMs: 30_000 },
+    {
+      who: 'two of three applications, whose maps may be on the third,',
+      plugins: [],
+      size: 3,
+      lost: 1,
+      waitMs: 30_000,
+    },
+  ])('lets $who restart from snapshots after $waitMs ms', async ({ plugins, size, lost, waitMs }) => {
     const net = dataNetwork()
-    const nodes = await startAll(net, 3, () => ({ join: ['n0', 'n1', 'n2'], snapshot: '/snapshot' }))
-    expect(await countReady(net, await restartWithout(net, nodes), 7000)).toBe(2)
-  })
-
-  it('waits 30 seconds if most of the snapshot has returned, but only one of three seeds', async () => {
-    const net = dataNetwork()
-    const nodes = await startAll(net, 5, () => ({ join: ['n0', 'n1', 'n2'], snapshot: '/snapshot' }))
-    const restarted = await restartWithout(net, nodes, 2)
-    expect([await countReady(net, restarted, 30_000), await countReady(net, restarted, 3000)]).toEqual([0, 3])
+    const nodes = await startAll(net, size, () => ({ join: ['n0', 'n1', 'n2'], snapshot: '/snapshot', plugins }))
+    const restarted = await restartWithout(net, nodes, lost)
+    expect([await countReady(net, restarted, waitMs), await countReady(net, restarted, 3000)]).toEqual([0, size - lost])
   })
 
   it('waits only briefly for mute name servers after an outage', async () => {

@@ -63,6 +63,8 @@ export class Seeds {
   former: ReadonlyMap<string, string> = new Map()
   /** Whether the node has the `partition` option. */
   hasQuorum = false
+  /** See `restartWithMajority()` in `plugin.ts`. */
+  restartsWithMajority = false
   gate: StartGate | undefined
   /** See `seedWaitMs()` in `plugin.ts`. */
   waitedMs = 0
@@ -98,7 +100,7 @@ export class Seeds {
 
   #start(isAddressNew: boolean): void {
     const { settings } = this.#context
-    const { former, hasQuorum } = this
+    const { former, hasQuorum, restartsWithMajority } = this
     const self = this.#describe(this.#host.network.self)
     const hasSeeds = settings.join.length > 0
     const seeds = this.sources.map((source, index) => {
@@ -108,7 +110,15 @@ export class Seeds {
     const graceMs =
       !hasSeeds && former.size === 0 && (isAddressNew || this.#host.isAddressNew) ? 0 : graceOf(settings.swim)
     for (const source of this.sources) source.announce?.(parseAddress(self))
-    this.#startup = new Startup(this.#env(), { self, seeds, former, hasQuorum, graceMs, swim: settings.swim })
+    this.#startup = new Startup(this.#env(), {
+      self,
+      seeds,
+      former,
+      hasQuorum,
+      restartsWithMajority,
+      graceMs,
+      swim: settings.swim,
+    })
     this.#startup.start()
   }
 

@@ -8,7 +8,7 @@ import { existsSync, realpathSync } from 'node:fs'
 import { chmod, open, readdir, rm, symlink } from 'node:fs/promises'
 import { connect, createServer } from 'node:net'
 import { join, resolve } from 'node:path'
-import { HearsayError } from 'hearsay-common'
+import { HearsayError, shellQuote } from 'hearsay-common'
 import { fileError, PRIVATE_FILE_MODE } from 'hearsay-common/io'
 import { createFolder, errorCode, sleep } from 'hearsay-common/node'
 import type { Lock } from '../../host/host.ts'
@@ -37,7 +37,7 @@ export async function tryLock(folder: string): Promise<Lock | undefined> {
   } catch (cause) {
     const { code, syscall } = cause as NodeJS.ErrnoException
     if (code !== 'EACCES' || syscall !== 'connect') throw fileError(cause, folder)
-    const advice = `once that user's process has ended, run "rm ${join(folder, 'lock-*')}"`
+    const advice = `once that user's process has ended, run "rm ${shellQuote(folder)}/lock-*"`
     throw new HearsayError('ERR_FILE', `${folder} was locked by another user, such as root: ${advice}`, { cause })
   }
 }

@@ -350,12 +350,6 @@ export class Replication implements ReplicatedShards {
     return this.#change.isBlocked ? 'unavailable' : this.primary.availabilityOf(id)
   }
 
-  /** Returns whether a member is known to run on this node's host. Only this shows it for a container. */
-  isOnThisHost(peer: PeerId): boolean {
-    const replica = this.#links.get(peer)?.participant?.replica
-    return replica !== undefined && isSameHost(replica, this.#self)
-  }
-
   /** Returns whether a member on another host than `sick` keeps keys, and has a disk that works. */
   canFailOver(sick: Replica = this.#self): boolean {
     const { self, members } = this.#ownership

@@ -197,7 +197,7 @@ export class Startup implements SeedWatcherOwner {
 
   /** Applies the rules of README.md for who may start a cluster. */
   #judge(hasTimedOut: boolean = !this.#timers.has('silence')): { mayStart: boolean; distance: number } {
-    const { former, hasQuorum } = this.#options
+    const { former, hasQuorum, restartsWithMajority = false } = this.#options
     const { isSeed } = this
     const outcomes = [...new Map(this.seeds.outcomes.map((outcome) => [outcome.address, outcome])).values()]
     const members = outcomes.filter(({ status }) => status === 'member')
@@ -210,7 +210,7 @@ export class Startup implements SeedWatcherOwner {
     const chain = members.map(({ address }) => this.#waiting.get(address) ?? 1)
     const distance = isSeed || !isOpen ? 1 : 1 + Math.min(MAX_CHAIN, ...chain)
     const isInCycle = distance > Math.min(MAX_CHAIN, this.#env.liveCount())
-    const isMajorityEnough = hasWaited || (isLargerSide && !isLocked)
+    const isMajorityEnough = hasWaited || (restartsWithMajority && isLargerSide && !isLocked)
     const isRestart = former.size > 0 && this.#returned.size >= former.size / (isMajorityEnough ? 2 : 1)
     return { mayStart: isRestart || (isOpen && (isSeed || isInCycle)), distance }
   }
