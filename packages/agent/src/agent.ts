@@ -12,7 +12,7 @@ import {
 } from 'hearsay'
 import { checkOptions, errorMessage, shellQuote, TIMEOUT } from 'hearsay-common'
 import { DEFAULTS, folderGuard, observeMetrics, type OpenTelemetryMeter } from 'hearsay/unstable/admin'
-import type { AnyPlugin } from 'hearsay/plugin-api'
+import type { AnyPlugin, Plugin } from 'hearsay/plugin-api'
 import type { StrongStore } from 'hearsay/plugins'
 import { checkAccess } from './access/agent-access.ts'
 import { recallAdvertised } from './advertised-name.ts'
@@ -550,7 +550,7 @@ function unlessAborted(work: Promise<void>, signal: AbortSignal | undefined): Pr
 }
 
 /** Brings DNS back soon after a power cut. Unlike an application, an agent has no maps or singletons that wait for a member. */
-const majorityRestart: AnyPlugin = {
+const majorityRestart: Plugin = {
   name: 'majority-restart',
   setup({ membership }) {
     membership.restartWithMajority()

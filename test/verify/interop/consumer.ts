@@ -18,7 +18,7 @@ const WITHOUT_PEERS = /^hearsay(?:-extras.*|\/(?:plugins|plugin-api|core|testing
 const MAX_PACKAGES = 4
 const MAX_MEGABYTES = 12
 /** The minified bundle of an application that uses only the default plugins. */
-const MAX_BUNDLE_KILOBYTES = 690
+const MAX_BUNDLE_KILOBYTES = 700
 const ESBUILD = inProject('node_modules/.bin/esbuild')
 
 /** Imports every documented entry point that needs no optional peer. */

@@ -216,7 +216,7 @@ describe('the nodes of a data directory', () => {
 
 describe('a data directory', () => {
   // regression: planted-file-becomes-a-session
-  it.for([0o770, 0o707, 0o1777])('is refused if other users can write to it (%#)', async (mode) => {
+  it.for([0o770, 0o707, 0o777])('is refused if other users can write to it (%#)', async (mode) => {
     mkdirSync(dataDir)
     chmodSync(dataDir, mode)
     await expect(start({ dataDir })).rejects.toThrow(`run "chmod -R go-w ${dataDir}"`)

@@ -164,7 +164,8 @@ describe('a map with a data directory', () => {
       () => 4000,
       () => {},
     )
-    await servers.launch(1, { disk: new MemoryDisk(), join: 'n0', plugins: [slow] })
+    const successor = await net.createNode({ dataDir: '/data', join: 'n0', plugins: [slow] })
+    successor.shardedMap('m')
     await net.advance(1000)
     const { unconfirmed } = await net.settle(servers.at(0).node.leave({ timeoutMs: 500 }))
     expect(unconfirmed).toMatchObject([{ reason: 'timeout', isOnDisk: true }])

@@ -14,7 +14,7 @@ const aliveCount = (node: Pick<DataNode, 'members'>): number =>
 async function startAll(
   net: DataNetwork,
   size: number,
-  optionsOf: (index: number) => VirtualNodeOptions,
+  optionsOf: (index: number) => VirtualNodeOptions<readonly Plugin[]>,
 ): Promise<[DataNode, DataNode, DataNode, ...DataNode[]]> {
   for (let i = 0; i < size; i++) await net.createNode({ name: `n${i}`, ...optionsOf(i) })
   await net.until(() => net.nodes.every((node) => aliveCount(node) === size))
