@@ -5,7 +5,7 @@ import { INTEROP, LEFT_TO_NIGHTLY, project, SlowestFirst } from './vitest.config
  * The checks that keep both cores busy by themselves, and hold their processes to real deadlines. Beside other tests, too
  * little of the CPU is left for those processes.
  */
-const UNDER_LOAD = ['test/verify/interop/{chaos,hostile-clients,incidents,partial-partition,sessions}.ts']
+const UNDER_LOAD = ['test/verify/interop/{chaos,hostile-clients,incidents,partial-partition,sessions,two-servers}.ts']
 /** The checks that forbid any suspicion. They mostly wait, but a busy machine can delay an ack for a whole second. */
 const IDLE = ['test/verify/interop/{tls,alertmanager,serf-cluster}.ts']
 

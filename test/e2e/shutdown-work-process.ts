@@ -136,6 +136,11 @@ async function serve(): Promise<void> {
   })
   if (fault === 'exit') process.on('SIGTERM', () => process.exit(0))
   if (fault === 'late write' && mode !== 'socket.io') node.on('close', () => void done.set('late', ''))
+  if (fault === 'not ready')
+    process.on(
+      'SIGTERM',
+      () => void createNode({ join: '127.0.0.1:1' }).then((other) => Promise.all([other.ready(), other.close()])),
+    )
   if (fault === 'handled') process.on('unhandledRejection', () => console.log('handled'))
   await Promise.all([counts.ready(), done.ready()])
   console.log('port', (server.address() as AddressInfo).port)

@@ -231,11 +231,17 @@ describe.concurrent('the exit code is 1', () => {
     await expectExit(1)
   })
 
-  it('after a rejection during the shutdown, which PM2 does not log again', async (context) => {
+  it('after a rejection during the shutdown, which PM2 still logs', async (context) => {
     const { service, expectExit } = await start('PM2', context, 'late write')
     service.signal('SIGTERM')
     await expectExit(1)
-    expect(service.output).toContain('ERR_CLOSED')
+    expect(service.output).toContain('PM2 has logged')
+  })
+
+  it('unless it has only interrupted a ready(), which PM2 then does not log', async (context) => {
+    const { service, expectExit } = await start('PM2', context, 'not ready')
+    service.signal('SIGTERM')
+    await expectExit(0)
     expect(service.output).not.toContain('PM2 has logged')
   })
 

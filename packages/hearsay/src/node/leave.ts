@@ -38,8 +38,6 @@ export interface UnconfirmedState {
   readonly keys?: readonly string[]
   /** A sentence that describes what is affected and what to do about it. */
   readonly message: string
-  /** @internal Whether the state is listed without a warning. */
-  readonly isQuiet?: true
 }
 
 /** The argument of a plugin's `drain` hook. */

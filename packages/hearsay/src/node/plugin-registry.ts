@@ -117,11 +117,12 @@ export class PluginRegistry {
     const cancelWrapUp = host.schedule(0.4 * timeoutMs, () => wrapUp.abort())
     await this.#runInReverse('leave', timeoutMs / 2, wrapUp.signal)
     cancelWrapUp()
-    const report = ({ isQuiet, ...state }: UnconfirmedState): void => {
+    const report = (state: UnconfirmedState): void => {
       if (ofHandles.delete(keyOf(state))) return
       unconfirmed.push(state)
-      if (isQuiet === undefined)
-        warn({ code: 'ERR_UNCONFIRMED', message: state.message, subject: `${state.kind} "${state.name}"` })
+      // The remaining members of a map read this disk or have backups, and warn themselves if keys are missing.
+      if (state.kind === 'sharded map' && state.isOnDisk && state.reason === 'timeout') return
+      warn({ code: 'ERR_UNCONFIRMED', message: state.message, subject: `${state.kind} "${state.name}"` })
     }
     await this.#drain({ signal: this.#draining.signal, report })
     cancelTimeout()

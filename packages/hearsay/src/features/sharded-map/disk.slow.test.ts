@@ -227,6 +227,13 @@ describe('a map with a data directory', () => {
     servers.disk(0).remove(`${folder}/${(await files.list(folder)).join()}`)
     await servers.net.advance(10_000)
     expect([servers.at(0).warnings, codesOf(servers.at(0))]).toEqual([['ERR_MAP_FILE'], ['ERR_FILE']])
+  })
+
+  it('reports its keys as lost if its copy is removed just before it leaves', async () => {
+    const servers = await filled('one host')
+    const { files } = servers.disk(0).mount()
+    const folder = `/data/maps/${(await files.list('/data/maps')).join()}`
+    servers.disk(0).remove(`${folder}/${(await files.list(folder)).join()}`)
     expect(await servers.stop([0])).toMatchObject([{ reason: 'no-peer', isOnDisk: false }])
   })
 

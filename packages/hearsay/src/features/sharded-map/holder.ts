@@ -198,20 +198,20 @@ export class Holder extends BaseRing<ShardedMapEvents> {
 
   /**
    * Reports the keys that this node could not hand over. Keys that are safe on the disk are left out if there was no
-   * other member to take them, unless a member with a sick disk makes it look as if there were. After a timeout, they
-   * cause no warning: the remaining members read them or have backups, and warn themselves if any are missing.
+   * other member to take them, unless a member with a sick disk makes it look as if there were.
    */
   override conclude(keys: readonly string[]): UnconfirmedState[] {
     const { settings, ownership } = this.context
     const state = {
       ...this.reportKeys(keys, keys.length < MAX_REPORTED_KEYS ? '' : ' or more'),
-      isOnDisk: this.#disk === 'open' && this.options.storage?.directory.finding === undefined,
+      isOnDisk:
+        this.#disk === 'open' && (this.#replication.failover.isHung || !this.options.storage?.directory.isRemoved()),
     }
     if (keys.length === 0) return []
     if (!state.isOnDisk) return [state]
     if (state.reason === 'timeout' || ownership.hasWaitingPeer) {
       const message = `${settings.subject}: its handover ran out of time, but its keys are in the data directory`
-      return [{ ...state, reason: 'timeout', message, isQuiet: true }]
+      return [{ ...state, reason: 'timeout', message }]
     }
     const sick = this.#replication.sickMembers
     if (sick.length === 0) return []

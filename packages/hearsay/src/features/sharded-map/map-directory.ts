@@ -42,6 +42,8 @@ export class MapDirectory implements Directory {
   /** The end of the task queue. Tasks are chained to this promise, so that they run one after another. */
   #tasks: Promise<unknown> = Promise.resolve()
   #isClosed = false
+  /** The file of this process's copy, as it was when it was opened. */
+  #watched: { readonly path: string; readonly id: string | undefined } | undefined
 
   constructor(
     context: Context,
@@ -119,12 +121,23 @@ export class MapDirectory implements Directory {
     return this.#enqueue(() => Promise.allSettled([...this.#open.keys()].map((copy) => this.#close(copy))))
   }
 
+  /** Returns whether this process's copy is gone, without waiting for the periodic check. It blocks on a hung disk. */
+  isRemoved(): boolean {
+    const watched = this.#watched
+    try {
+      return watched !== undefined && this.#context.host.files.statSync(watched.path)?.id !== watched.id
+    } catch {
+      return this.finding !== undefined
+    }
+  }
+
   /**
    * Checks periodically that the copy's file still exists. The check is needed because writes to a removed file still
    * succeed.
    */
   #watch(path: string, id = this.#context.host.files.statSync(path)?.id): void {
     const { host, warn } = this.#context
+    this.#watched = { path, id }
     const subject = this.#subject
     const message = `${subject} is no longer stored on this node, because ${path} has been removed or replaced`
     const advice =

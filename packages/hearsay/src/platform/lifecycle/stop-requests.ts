@@ -56,9 +56,11 @@ export function onStopRequest(target: Stoppable): () => void {
     isStopping = true
     running++
     process.on('uncaughtException', Object.assign(onError, { [OWN_LISTENER]: true })) // a crash would lose the state
-    // PM2's listeners would print each rejection a second time, and also an interrupted `ready()`.
-    for (const listener of process.listeners('unhandledRejection'))
-      if (PM2_LISTENERS.has(listener.name)) process.off('unhandledRejection', listener)
+    // PM2's listeners would print the stack of an interrupted `ready()`.
+    for (const listener of process.listeners('unhandledRejection').filter(({ name }) => PM2_LISTENERS.has(name))) {
+      process.off('unhandledRejection', listener)
+      process.on('unhandledRejection', (error, promise) => isInterruptedReady(error) || listener(error, promise))
+    }
     process.on('unhandledRejection', onError).prependListener('exit', onExit)
     void target.stop(cause).then(() => {
       if (problems.count > 0) process.exitCode = 1
