@@ -141,6 +141,7 @@ async function serve(): Promise<void> {
       'SIGTERM',
       () => void createNode({ join: '127.0.0.1:1' }).then((other) => Promise.all([other.ready(), other.close()])),
     )
+  if (fault === 'two nodes') handleShutdown(await createNode(), { server: [] })
   if (fault === 'handled') process.on('unhandledRejection', () => console.log('handled'))
   await Promise.all([counts.ready(), done.ready()])
   console.log('port', (server.address() as AddressInfo).port)

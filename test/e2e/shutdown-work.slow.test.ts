@@ -224,12 +224,15 @@ describe.concurrent('the exit code is 1', () => {
     expect(service.output).toContain('Error: a bug')
   })
 
-  it("after an unhandled rejection that only PM2's listener has seen", async (context) => {
-    const { service, printed, expectExit } = await start('PM2', context)
-    service.signal('SIGUSR2')
-    await printed('Error: a bug')
-    await expectExit(1)
-  })
+  it.for(['', 'two nodes'])(
+    "after an unhandled rejection that only PM2's listener has seen: %s",
+    async (fault, context) => {
+      const { service, printed, expectExit } = await start('PM2', context, fault)
+      service.signal('SIGUSR2')
+      await printed('Error: a bug')
+      await expectExit(1)
+    },
+  )
 
   it('after a rejection during the shutdown, which PM2 still logs', async (context) => {
     const { service, expectExit } = await start('PM2', context, 'late write')

@@ -235,6 +235,7 @@ describe('a map with a data directory', () => {
     const folder = `/data/maps/${(await files.list('/data/maps')).join()}`
     servers.disk(0).remove(`${folder}/${(await files.list(folder)).join()}`)
     expect(await servers.stop([0])).toMatchObject([{ reason: 'no-peer', isOnDisk: false }])
+    expect(servers.at(0).warnings).toContain('ERR_MAP_FILE')
   })
 
   it('lets size() wait until the disk is open', async () => {

@@ -205,7 +205,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     const state = {
       ...this.reportKeys(keys, keys.length < MAX_REPORTED_KEYS ? '' : ' or more'),
       isOnDisk:
-        this.#disk === 'open' && (this.#replication.failover.isHung || !this.options.storage?.directory.isRemoved()),
+        this.#disk === 'open' && (this.#replication.failover.isHung || !this.options.storage?.directory.checkRemoved()),
     }
     if (keys.length === 0) return []
     if (!state.isOnDisk) return [state]

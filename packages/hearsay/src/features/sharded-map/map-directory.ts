@@ -121,14 +121,16 @@ export class MapDirectory implements Directory {
     return this.#enqueue(() => Promise.allSettled([...this.#open.keys()].map((copy) => this.#close(copy))))
   }
 
-  /** Returns whether this process's copy is gone, without waiting for the periodic check. It blocks on a hung disk. */
-  isRemoved(): boolean {
+  /** Checks at once whether this process's copy is gone, and returns the result. It blocks on a hung disk. */
+  checkRemoved(): boolean {
     const watched = this.#watched
     try {
-      return watched !== undefined && this.#context.host.files.statSync(watched.path)?.id !== watched.id
+      if (watched !== undefined && this.#context.host.files.statSync(watched.path)?.id !== watched.id)
+        this.#onRemoved(watched.path)
     } catch {
-      return this.finding !== undefined
+      // The disk monitor reports a failing disk.
     }
+    return this.finding !== undefined
   }
 
   /**
@@ -136,20 +138,25 @@ export class MapDirectory implements Directory {
    * succeed.
    */
   #watch(path: string, id = this.#context.host.files.statSync(path)?.id): void {
-    const { host, warn } = this.#context
+    const { host } = this.#context
     this.#watched = { path, id }
+    const check = async (): Promise<void> => {
+      const status = await host.files.stat(path).catch(() => ({ id }))
+      if (this.#isClosed) return
+      if (status?.id === id) this.#watch(path, id)
+      else this.#onRemoved(path)
+    }
+    host.schedule(CHECK_MS, () => void check())
+  }
+
+  #onRemoved(path: string): void {
+    if (this.finding !== undefined) return
     const subject = this.#subject
     const message = `${subject} is no longer stored on this node, because ${path} has been removed or replaced`
     const advice =
       'keep the data directory outside the folders that a deploy replaces; a restart then stores the map again, but loses the keys that no other host has'
-    const check = async (): Promise<void> => {
-      const status = await host.files.stat(path).catch(() => ({ id }))
-      if (this.#isClosed) return
-      if (status?.id === id) return this.#watch(path, id)
-      this.finding = { code: 'ERR_FILE', message, advice }
-      warn({ code: 'ERR_MAP_FILE', subject, message: `${message}: ${advice}` })
-    }
-    host.schedule(CHECK_MS, () => void check())
+    this.finding = { code: 'ERR_FILE', message, advice }
+    this.#context.warn({ code: 'ERR_MAP_FILE', subject, message: `${message}: ${advice}` })
   }
 
   async #list(): Promise<number[]> {

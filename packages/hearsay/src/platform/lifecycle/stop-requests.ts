@@ -58,8 +58,9 @@ export function onStopRequest(target: Stoppable): () => void {
     process.on('uncaughtException', Object.assign(onError, { [OWN_LISTENER]: true })) // a crash would lose the state
     // PM2's listeners would print the stack of an interrupted `ready()`.
     for (const listener of process.listeners('unhandledRejection').filter(({ name }) => PM2_LISTENERS.has(name))) {
+      const filtered: typeof listener = (error, promise) => isInterruptedReady(error) || listener(error, promise)
       process.off('unhandledRejection', listener)
-      process.on('unhandledRejection', (error, promise) => isInterruptedReady(error) || listener(error, promise))
+      process.on('unhandledRejection', Object.assign(filtered, { [OWN_LISTENER]: true }))
     }
     process.on('unhandledRejection', onError).prependListener('exit', onExit)
     void target.stop(cause).then(() => {
