@@ -37,7 +37,7 @@ export async function prepareDataDir(path: string, logger: Logger | undefined): 
     for (const name of ['', KEY_FILE, 'maps', 'processes']) assertPrivate(join(folder, name))
     // The flag refuses a symbolic link. A failing disk is reported when the node registers.
     if (readdirSync(folder).length === 0)
-      await writeFile(join(folder, '.gitignore'), '*\n', { flag: 'wx' }).catch(() => {})
+      await writeFile(join(folder, '.gitignore'), '*\n', { flag: 'wx', mode: PRIVATE_FILE_MODE }).catch(() => {})
     // Make the key and the maps private again if a recursive chmod, as in some deploy scripts, has opened them to other
     // users. The maps may contain sessions.
     for (const [name, mode] of Object.entries({ [KEY_FILE]: PRIVATE_FILE_MODE, maps: 0o700 })) {
