@@ -1,4 +1,4 @@
-import { cpSync, existsSync } from 'node:fs'
+import { cpSync, existsSync, lstatSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ChaosCluster, Client } from './chaos-cluster.ts'
@@ -91,7 +91,8 @@ async function stop(
   cluster.heal()
   const { host, disk } = victim
   const backup = join(cluster.folder, 'backup')
-  if (kind === 'restart' && !existsSync(backup)) cpSync(disk, backup, { recursive: true })
+  const filter = (path: string): boolean => !lstatSync(path).isSocket() // the locks of the killed process
+  if (kind === 'restart' && !existsSync(backup)) cpSync(disk, backup, { recursive: true, filter })
   if (kind === 'restart') return () => cluster.start({ host, disk })
   if (kind !== 'restore') return () => cluster.start(kind === 'crash' ? {} : { host })
   cpSync(backup, `${disk}-restored`, { recursive: true })

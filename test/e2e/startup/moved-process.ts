@@ -20,7 +20,11 @@ else {
     ({ code, message }) => code === 'ERR_NO_ADVERTISE' && process.stdout.write(message, () => process.exit()),
   )
   if (scene !== 'late link') {
-    await (await createNode({ ...options, join: node.address })).ready()
+    const startWorker = (): ReturnType<typeof createNode> => createNode({ ...options, join: node.address })
+    const worker = await startWorker()
+    await worker.ready()
+    // If this worker stops first, only its successor can answer the other one. A process manager starts that.
+    worker.once('close', () => void startWorker())
     ip('address flush dev eth0', 'address add 10.8.0.2/24 dev eth0', 'route add default via 10.8.0.1')
     if (scene === 'vpn') {
       await once(node, 'fail')

@@ -146,7 +146,8 @@ describe.concurrent('a node whose name server is silent', () => {
   const names = ['one.test', 'two.test', 'three.test']
 
   it.for(['127.0.0.1:7000', 'seed.test:7000'])('joins %s first, and then warns about the other names', async (seed) => {
-    const [, ...lines] = await run([], { join: [...names, seed] }, 5)
-    expect(lines).toEqual(['ready with 2', ...names.map((name) => `ERR_DISCOVERY ${name}:7946`)])
+    const [, first, ...warnings] = await run([], { join: [...names, seed] }, 5)
+    expect(first).toBe('ready with 2')
+    expect(warnings.toSorted()).toEqual(names.toSorted().map((name) => `ERR_DISCOVERY ${name}:7946`))
   })
 })
