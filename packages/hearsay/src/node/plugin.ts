@@ -321,7 +321,7 @@ export interface PluginMembership {
   /** @internal Keeps the smaller side of a partition from starting a cluster. Call it during `setup`. */
   requireQuorum(): void
   /**
-   * @internal Lets the node start a cluster without waiting for silent seeds, once most members of its snapshot and
+   * @internal Lets the node wait only 20 seconds for silent seeds, once most members of its snapshot and
    * most of its seeds have returned. Call it during `setup`.
    */
   restartWithMajority(): void

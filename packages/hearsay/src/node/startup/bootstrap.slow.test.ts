@@ -253,7 +253,7 @@ describe('a cold start without one machine', () => {
 
   const agent: Plugin = { name: 'agent', setup: ({ membership }) => (membership.restartWithMajority(), {}) }
   it.for([
-    { who: 'two of three agents', plugins: [agent], size: 3, lost: 1, waitMs: 4000 },
+    { who: 'two of three agents', plugins: [agent], size: 3, lost: 1, waitMs: 20_000 },
     { who: 'three of five agents, with one of three seeds,', plugins: [agent], size: 5, lost: 2, waitMs: 30_000 },
     {
       who: 'two of three applications, whose maps may be on the third,',
@@ -267,6 +267,19 @@ describe('a cold start without one machine', () => {
     const nodes = await startAll(net, size, () => ({ join: ['n0', 'n1', 'n2'], snapshot: '/snapshot', plugins }))
     const restarted = await restartWithout(net, nodes, lost)
     expect([await countReady(net, restarted, waitMs), await countReady(net, restarted, 3000)]).toEqual([0, size - lost])
+  })
+
+  it('takes no agent for failed that is cut off for 15 seconds while the others restart', async () => {
+    const net = dataNetwork()
+    const nodes = await startAll(net, 3, () => ({ join: ['n0', 'n1', 'n2'], snapshot: '/snapshot', plugins: [agent] }))
+    const [running, ...others] = nodes
+    const restarted = await restartWithout(net, others, 0)
+    const heal = net.partition([running], restarted)
+    expect(await countReady(net, restarted, 15_000)).toBe(0)
+    expect(restarted.map((node) => node.member('n0')?.status)).not.toContain('failed')
+    heal()
+    expect(await countReady(net, restarted, 5000)).toBe(2)
+    expect(restarted.map(aliveCount)).toEqual([3, 3])
   })
 
   it('waits only briefly for mute name servers after an outage', async () => {

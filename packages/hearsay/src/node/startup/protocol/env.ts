@@ -26,7 +26,7 @@ export interface StartupOptions {
   readonly former: ReadonlyMap<string, string>
   /** Whether the node has the `partition` option. */
   readonly hasQuorum: boolean
-  /** Whether most of the former members, on the larger side of a possible partition, need not wait for silent seeds. */
+  /** Whether most of the former members, on the larger side of a possible partition, wait less for silent seeds. */
   readonly restartsWithMajority?: boolean
   /**
    * How long the node waits before it starts a cluster. It is the result of {@link graceOf}, or 0 if no member of a

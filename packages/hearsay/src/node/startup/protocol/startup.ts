@@ -22,6 +22,12 @@ const MAX_WAITING = 1024
 const POLLS = 10
 /** How long a starting node waits for a silent seed. */
 export const SEED_TIMEOUT_MS = 30_000
+/**
+ * The waits for a silent seed, by the name of their timer. `majority` is for `restartsWithMajority`. It outlasts a short
+ * outage, and still lets agents answer within 30 seconds of a boot.
+ */
+const WAITS_MS = { silence: SEED_TIMEOUT_MS, majority: 20_000 } as const
+type Wait = keyof typeof WAITS_MS
 
 /** Decides whether a node joins a cluster, waits, or starts one. See README.md. */
 export class Startup implements SeedWatcherOwner {
@@ -40,7 +46,7 @@ export class Startup implements SeedWatcherOwner {
   readonly #options: StartupOptions
   readonly #tickMs: number
   readonly #startedAt: number
-  readonly #timers: Timers<'former' | 'silence' | 'grace' | 'conflict' | 'member' | 'poll'>
+  readonly #timers: Timers<Wait | 'former' | 'grace' | 'conflict' | 'member' | 'poll'>
   /** The {@link distance} that each waiting peer has reported. */
   readonly #waiting = new Map<string, number>()
   /** The names of the members in this node's snapshot that are running now. */
@@ -84,15 +90,20 @@ export class Startup implements SeedWatcherOwner {
    * those seeds are the only thing that keeps the node from starting one.
    */
   get startsInMs(): number {
-    if (this.hasCluster || this.#judge(false).mayStart || !this.#judge(true).mayStart) return 0
-    return Math.max(1, this.#startedAt + SEED_TIMEOUT_MS + 4 * this.#tickMs - this.#env.now())
+    if (this.hasCluster) return 0
+    const { mayStart, wait } = this.#judge(true)
+    if (!mayStart || this.#judge(false).mayStart) return 0
+    return Math.max(1, this.#startedAt + WAITS_MS[wait] + 4 * this.#tickMs - this.#env.now())
   }
 
   start(): void {
-    const { seeds, former, graceMs } = this.#options
-    // The node should start a cluster four ticks after `SEED_TIMEOUT_MS`, because a seed that returns just before the
+    const { seeds, former, graceMs, restartsWithMajority } = this.#options
+    // The node should start a cluster four ticks after its wait, because a seed that returns just before the
     // timeout needs that long to answer. The grace period follows this timer, so `graceMs` is subtracted.
-    this.#timers.set('silence', Math.max(0, SEED_TIMEOUT_MS + 4 * this.#tickMs - graceMs), () => this.#update())
+    const setTimer = (wait: Wait): void =>
+      this.#timers.set(wait, Math.max(0, WAITS_MS[wait] + 4 * this.#tickMs - graceMs), () => this.#update())
+    setTimer('silence')
+    if (restartsWithMajority) setTimer('majority')
     if (seeds.length + former.size > 0) this.seeds.retry()
     if (former.size > 0) this.#timers.set('former', this.#tickMs, () => this.#update())
     this.#update()
@@ -196,7 +207,7 @@ export class Startup implements SeedWatcherOwner {
   }
 
   /** Applies the rules of README.md for who may start a cluster. */
-  #judge(hasTimedOut: boolean = !this.#timers.has('silence')): { mayStart: boolean; distance: number } {
+  #judge(hasTimedOut?: boolean): { mayStart: boolean; distance: number; wait: Wait } {
     const { former, hasQuorum, restartsWithMajority = false } = this.#options
     const { isSeed } = this
     const outcomes = [...new Map(this.seeds.outcomes.map((outcome) => [outcome.address, outcome])).values()]
@@ -204,15 +215,16 @@ export class Startup implements SeedWatcherOwner {
     const responded = Number(isSeed) + members.length
     const hidden = outcomes.filter(mayHideCluster).length
     const isLocked = outcomes.some(({ status }) => status === 'locked')
-    const hasWaited = hidden === 0 || (hasTimedOut && !isLocked)
     const isLargerSide = responded >= Math.max(1, hidden) && this.#env.machines() > hidden
+    const haveMostReturned = former.size > 0 && this.#returned.size >= former.size / 2
+    const wait = restartsWithMajority && haveMostReturned && isLargerSide ? 'majority' : 'silence'
+    const hasWaited = hidden === 0 || ((hasTimedOut ?? !this.#timers.has(wait)) && !isLocked)
     const isOpen = hasWaited && ((isSeed && !hasQuorum) || isLargerSide)
     const chain = members.map(({ address }) => this.#waiting.get(address) ?? 1)
     const distance = isSeed || !isOpen ? 1 : 1 + Math.min(MAX_CHAIN, ...chain)
     const isInCycle = distance > Math.min(MAX_CHAIN, this.#env.liveCount())
-    const isMajorityEnough = hasWaited || (restartsWithMajority && isLargerSide && !isLocked)
-    const isRestart = former.size > 0 && this.#returned.size >= former.size / (isMajorityEnough ? 2 : 1)
-    return { mayStart: isRestart || (isOpen && (isSeed || isInCycle)), distance }
+    const isRestart = haveMostReturned && (hasWaited || this.#returned.size >= former.size)
+    return { mayStart: isRestart || (isOpen && (isSeed || isInCycle)), distance, wait }
   }
 
   #update(): void {
