@@ -26,8 +26,8 @@ const LOOPBACK = [
   'tools/{ci/run-command,setup/lock}.test.ts',
 ]
 
-/** It keeps five agents and their peers busy, and they miss its deadlines beside other tests. */
-const ALONE = ['test/verify/loopback/hostile-peers.ts']
+/** Each keeps many processes busy, and they miss its deadlines beside other tests. */
+const ALONE = ['test/verify/loopback/hostile-peers.ts', 'test/verify/loopback/start-together.ts']
 
 /** Matches the text of a test that changes or measures its whole process. */
 const USES_PROCESS =
