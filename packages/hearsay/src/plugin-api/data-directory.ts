@@ -16,8 +16,11 @@ const VERSION = 1
  * attempts in a row, because other processes may just be starting or exiting.
  */
 const RETRY = { minMs: 10, maxMs: 500, joinTimeoutMs: 1000, warnAfter: 10 } as const
-/** How often a process asks for its turn to register, and after how long it reports that it is still waiting. */
-const TURN = { pollMs: 10, timeoutMs: 10_000 } as const
+/**
+ * The backoff of a process that asks for its turn to register, and after how long it reports that it is still waiting.
+ * Each request costs the process that has the turn a connection.
+ */
+const TURN = { minMs: 10, maxMs: 80, timeoutMs: 10_000 } as const
 const JOIN_ADVICE =
   'give all processes the same key and label, and different names; in containers, set bind to 0.0.0.0 (HEARSAY_BIND=0.0.0.0), and connect them to one network'
 
@@ -161,13 +164,15 @@ class ProcessRegistry implements StartGate {
   async #register(): Promise<boolean> {
     const { host, node } = this.#context
     const deadline = host.now() + TURN.timeoutMs
+    let delayMs: number = TURN.minMs
     let turn: Lock | undefined
     while ((turn = await host.tryLock(`${this.#folder}/registration`)) === undefined) {
       const message = `this process waits for another one to finish registering in ${this.#dataDir}`
       if (host.now() >= deadline)
         this.finding = { code: 'ERR_BUSY', message, advice: 'resume or stop a paused process' }
       if (node.isClosed) return false
-      await this.#backOff(TURN.pollMs)
+      await this.#backOff(delayMs)
+      delayMs = Math.min(2 * delayMs, TURN.maxMs)
     }
     this.finding = undefined
     try {

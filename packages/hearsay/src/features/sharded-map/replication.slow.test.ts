@@ -7,6 +7,7 @@ import { candidate } from '../../core/placement.ts'
 import { VirtualHost } from '../../testing/virtual-host.ts'
 import { VirtualSocket } from '../../testing/virtual-tcp.ts'
 import { ViewRecords } from '../partition/protocol/view-records.ts'
+import { Ownership } from '../ring/protocol/ownership.ts'
 import { Connections } from './connections.ts'
 import { shardedMap } from './index.ts'
 import { History } from './protocol/history.ts'
@@ -25,6 +26,14 @@ const nodesOf = (members: readonly Member[]) => members.map(({ node }) => node)
 const codeOfError = ({ code }: { code: string }): string => code
 
 afterEach(() => void vi.restoreAllMocks())
+
+it('tests its connection to a busy member every two seconds, and not at every tick', async () => {
+  const { net, members, all } = await start(2)
+  const checkConnection = vi.spyOn(Ownership.prototype, 'checkConnection')
+  net.block(members[1].node, 3500)
+  await all((key) => members[0].map.set(key, 1))
+  expect(checkConnection).toHaveBeenCalledTimes(1)
+})
 
 describe('a sharded map with requireQuorum', () => {
   // regression: quorum-map-serves-keys-as-empty-when-a-partition-heals

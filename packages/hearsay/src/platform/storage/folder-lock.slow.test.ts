@@ -2,6 +2,7 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { WRITE_GUARDS } from 'hearsay-common/node'
 import { afterAll, describe, expect, it } from 'vitest'
 import { TestProcess } from '../../../../../test/support/child-process.ts'
 import { builtScript } from '../../../../../test/support/project.ts'
@@ -35,6 +36,14 @@ describe.for([
       await locks.find(Boolean)?.close()
       expect([await isLocked(folder), readdirSync(folder)]).toEqual([false, []])
     }
+  })
+
+  it('writes nothing to the disk while it is held by another caller', async () => {
+    const folder = createFolder()
+    const lock = await tryLock(folder)
+    WRITE_GUARDS.set(root, () => Promise.reject(new Error('a write')))
+    const second = tryLock(folder).finally(() => (WRITE_GUARDS.delete(root), lock?.close()))
+    await expect(second).resolves.toBeUndefined()
   })
 
   it('stays with a paused process, and ends with a killed one', async () => {

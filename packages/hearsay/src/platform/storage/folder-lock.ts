@@ -28,8 +28,8 @@ const IS_WINDOWS = process.platform === 'win32'
  */
 export async function tryLock(folder: string): Promise<Lock | undefined> {
   try {
-    await createFolder(resolve(folder))
     for (; !(await isLocked(folder)); await sleep(randomInt(MAX_BACKOFF_MS))) {
+      await createFolder(resolve(folder)) // it flushes the disk, which a caller that polls a held lock must not do
       const lock = await (IS_WINDOWS ? listen(pipeOf(folder)) : contend(folder))
       if (lock !== undefined) return lock
     }

@@ -36,7 +36,7 @@ it('delivers each record once and in order, and confirms it only then, whichever
         if (isNext) link.acknowledge(header, true)
       }
     }
-    for (let tick = 0; tick < 200; tick++) {
+    for (let tick = 0; tick < 600; tick++) {
       const record = records[tick]
       if (record !== undefined) a.link.send(record, { state: 'pending', mode: 'normal', onStored: () => confirmed++ })
       deliver(a, b)
@@ -46,4 +46,20 @@ it('delivers each record once and in order, and confirms it only then, whichever
     expect([received, confirmed, a.link.isActive]).toEqual([records, 10, false])
   })
   fc.assert(property, { numRuns: 50 })
+})
+
+it('probes a member that has never answered less often than one that has stopped answering', () => {
+  const probesOf = (remoteId: number): number => {
+    const { link, sent } = end(1)
+    link.remoteId = remoteId
+    link.send({ type: 'drop', shard: 0 })
+    link.flush()
+    sent.length = 0
+    for (let tick = 0; tick < 120; tick++) {
+      link.onTick()
+      link.flush()
+    }
+    return sent.length
+  }
+  expect([probesOf(0), probesOf(2)]).toEqual([10, 40])
 })

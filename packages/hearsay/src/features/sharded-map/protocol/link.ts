@@ -6,6 +6,11 @@ import { TUNING } from './work.ts'
 
 const SLAB = new Slab()
 const NO_RECORDS = new Uint8Array(0)
+/**
+ * The ticks between two probes of a stalled link. A member that has never answered usually has not opened its end yet,
+ * and sends a probe of its own when it does.
+ */
+const PROBE_TICKS = { stalled: 3, unanswered: 12 } as const
 
 /** Another member's part in one view change. */
 export interface Participant extends Proposal {
@@ -227,7 +232,8 @@ export class Link {
     while (this.#unstored.first?.writes.every(({ state }) => state !== 'pending') === true) this.#unstored.shift()
     const isWaiting = this.backlog > lazyBytes || (this.#unstored.first?.sequence ?? Infinity) <= this.acknowledged
     this.#stalledTicks = this.remoteId === 0 || isWaiting ? this.#stalledTicks + 1 : 0
-    if (this.#stalledTicks % 3 === 2) this.notify(BATCH_KINDS.probe)
+    const probeTicks = this.remoteId === 0 ? PROBE_TICKS.unanswered : PROBE_TICKS.stalled
+    if (this.#stalledTicks % probeTicks === 2) this.notify(BATCH_KINDS.probe)
     return this.#stalledTicks
   }
 

@@ -1076,8 +1076,10 @@ export class Replication implements ReplicatedShards {
   #tick(): void {
     this.#maxNumber = this.#change.number + MAX_NUMBER_STEP
     this.#followProposals()
-    for (const link of this.#links.values())
-      if (link.onTick() >= STALLED_TICKS) this.#ownership.checkConnection(link.peer)
+    for (const link of this.#links.values()) {
+      const stalledTicks = link.onTick()
+      if (stalledTicks > 0 && stalledTicks % STALLED_TICKS === 0) this.#ownership.checkConnection(link.peer)
+    }
     this.#disk?.onTick()
     if (this.#disk !== undefined && this.failover.onTick(this.#disk)) this.#emit('failover')
     const overdue = [...this.#deadlines].flatMap(([id, deadline]) => (deadline <= this.#env.now() ? id : []))
