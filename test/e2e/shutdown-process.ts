@@ -1,20 +1,21 @@
 // A service that owns 100 ring keys. The argument selects its server, or a way in which it misbehaves.
 import dns from 'node:dns'
 import { once } from 'node:events'
+import { rmSync } from 'node:fs'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fastify } from 'fastify'
 import { createNode, createProbes, handleShutdown, optionsFromEnv } from 'hearsay'
 import { fastifyHearsay } from 'hearsay/fastify'
-import { ring } from 'hearsay/plugins'
+import { ring, shardedMap } from 'hearsay/plugins'
 import { createAdapter } from 'hearsay/socket.io'
 import { Server } from 'socket.io'
 
 const [, , mode] = process.argv
 const reject = (): Promise<never> => Promise.reject(new Error('the log is full'))
 const logger = mode === 'faulty logger' ? { debug() {}, info() {}, warn() {}, error: reject } : undefined
-const node = await createNode({ ...optionsFromEnv(), logger, plugins: [ring()] })
+const node = await createNode({ ...optionsFromEnv(), logger, plugins: [ring(), shardedMap()] })
 if (mode === 'warnings') node.on('warning', ({ code, message }) => console.warn(code, message))
 const state = new Map<string, number>()
 const counts = node.ring('counts', { state })
@@ -70,6 +71,11 @@ else {
 }
 new Server({ adapter: createAdapter(node) }).attach(server, { destroyUpgrade: false })
 
+if (mode === 'stopped without its directory') {
+  await node.shardedMap('sessions').set('alice', 1)
+  rmSync(process.env['HEARSAY_DATA_DIR'] as string, { recursive: true })
+  await stopSelf().then(() => once(node, 'close'))
+}
 if (mode === 'fastify, stopped while loading') await app?.register(() => stopSelf().then(() => sleep(50)))
 if (mode === 'fastify, stopped before listening') await stopSelf().then(() => once(node, 'close'))
 if (app === undefined) await once(server.listen(0, '127.0.0.1'), 'listening')

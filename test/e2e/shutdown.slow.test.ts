@@ -1,6 +1,9 @@
 import { once } from 'node:events'
+import { mkdtempSync } from 'node:fs'
 import { Agent, type ClientRequest, request } from 'node:http'
 import { connect } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { createNode } from 'hearsay'
 import { ring } from 'hearsay/plugins'
@@ -149,6 +152,15 @@ describe.concurrent('handleShutdown()', () => {
     expect(await exitCode()).toBe(1)
     expect(service.output.match(/could not hand over/g)).toHaveLength(1)
     expect(service.output).toContain('ring "counts" may be lost')
+  })
+
+  it('still prints warnings if the application has no listener', async ({ onTestFinished }) => {
+    const args = [builtScript('test/e2e/shutdown-process.js'), 'stopped without its directory']
+    const env = { HEARSAY_BIND: '127.0.0.1:0', HEARSAY_DATA_DIR: mkdtempSync(join(tmpdir(), 'hearsay-removed-')) }
+    const service = new TestProcess(process.execPath, args, env)
+    onTestFinished(() => service.kill())
+    await service.closed
+    expect(service.output).toMatch(/ERR_MAP_FILE.* has been removed/)
   })
 
   it('shuts down cleanly before the node is ready', async (context) => {

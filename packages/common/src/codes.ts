@@ -65,7 +65,8 @@ export interface Codes {
   ERR_BAD_SIGNATURE: 'WireError'
   /**
    * A queue or a limit on concurrent work is full, or another handle or process is using the name or folder. The
-   * operation did not run. As a warning or a finding: a handler or hold that does not end is blocking a ring key.
+   * operation did not run. As a warning or a finding: a handler or hold that does not end is blocking a ring key, or a
+   * paused process is blocking the data directory.
    * Remedy: Retry later, or close the other user of the resource. End the work on a ring key sooner, and at once when
    * its signal aborts.
    */

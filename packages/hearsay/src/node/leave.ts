@@ -1,4 +1,4 @@
-import { HearsayError } from 'hearsay-common'
+import { HearsayError, type NodeWarning } from 'hearsay-common'
 import type { Scheduler } from 'hearsay-common/io'
 import type { Logger } from './api.ts'
 import { RunningWork } from './running-work.ts'
@@ -65,6 +65,8 @@ export interface Lifecycle {
   isStandalone: () => boolean
   /** Set during a shutdown. Reports an error that no caller gets, and makes the exit code 1. */
   reportProblem?: (problem: string, error: unknown) => void
+  /** Set during a shutdown. A `warning` listener in its place would stop the node from printing warnings. */
+  onWarning?: (warning: NodeWarning) => void
   /** Set during a shutdown. Returns how much longer a ring's handler may keep its key, in milliseconds. */
   handlerTimeMs?: () => number
   /**

@@ -143,6 +143,7 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
       (action) => this.#layers.enqueue([action], { type: 'warning' }),
       (error) => this.#onInternalError(error),
     )
+    this.#events.addPluginListener((event) => event.type === 'warning' && lifecycleOf(this).onWarning?.(event.warning))
     this.#transport = new NodeTransport({
       host,
       keyring: this.#keyring,

@@ -180,8 +180,8 @@ export class Shutdown {
     this.#lifecycle.isStopping = true
     this.#lifecycle.reportProblem = (problem, error) => problems.report(problem, error)
     this.#lifecycle.handlerTimeMs = () => this.#remainingMs('ringHandlers')
+    this.#lifecycle.onWarning = (warning) => this.#onWarning(warning)
     tryLog(logger, 'info', { cause, timeoutMs }, 'shutting down')
-    this.#node.on('warning', (warning) => this.#onWarning(warning))
 
     const drainEnd = this.#deadline('servers')
     const diversionEnd = AbortSignal.timeout(Math.ceil(timeoutMs / 4))
@@ -245,7 +245,7 @@ export class Shutdown {
 
   #onWarning({ code, message, cause }: NodeWarning): void {
     if (ERROR_WARNINGS.has(code)) this.problems.report(message, cause)
-    if (this.#lifecycle.logger !== undefined || this.#node.listenerCount('warning') > 1) this.#warned.add(message)
+    if (this.#lifecycle.logger !== undefined || this.#node.listenerCount('warning') > 0) this.#warned.add(message)
   }
 
   /** Runs a step, and resolves with whether it ended before its deadline. */
