@@ -12,9 +12,15 @@ export interface WorkloadPlan {
   readonly ballastBytes?: number
 }
 
-/** Writes a line synchronously, so that it is not lost if the process is killed. */
+/** Writes a line synchronously, so that it is not lost if the process is killed. Waits while the pipe is full. */
 function print(text: string): void {
-  writeSync(1, `${text}\n`)
+  for (;;) {
+    try {
+      return void writeSync(1, `${text}\n`)
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') throw error
+    }
+  }
 }
 
 /** Continues after the last stored batch and prints the number of each acknowledged batch. */
