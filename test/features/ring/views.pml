@@ -1,5 +1,5 @@
 /*
- * The views of one shard of a sharded map, with requireQuorum and one backup: features/sharded-map/protocol/replication.ts.
+ * The views of one shard of a sharded map, with requireQuorum and one backup: features/sharded-map/protocol/view-changer.ts.
  *
  * Members 0 to 2 keep keys, and a lower number outranks a higher one. Voters 3 and 4 keep none, and do not have the map
  * open. After any step, a partition can give the majority to any three of the five, or to all, so each view change can end

@@ -270,7 +270,7 @@ export class SessionStore extends Store {
     return this.#run(async () => {
       this.#map.assertReachable()
       await forEachKey(this.#map, timeoutMs, (key) => this.#destroy(key))
-      this.#map.holder.assertComplete()
+      this.#map.holder.problems.assertComplete()
     }, callback)
   }
 

@@ -132,7 +132,7 @@ export class KeyvStore {
     return this.#map.use(async (map) => {
       const remove = (key: string): unknown => key.startsWith(this.#prefix) && map.change(key, DELETE, this.#limits)
       if (!this.#isShared)
-        return forEachKey(map, this.#limits.timeoutMs, remove).then(() => map.holder.assertComplete())
+        return forEachKey(map, this.#limits.timeoutMs, remove).then(() => map.holder.problems.assertComplete())
       map.warn('ERR_BAD_OPTION', SHARED)
       throw badOption(SHARED)
     })

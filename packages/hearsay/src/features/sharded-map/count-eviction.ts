@@ -45,7 +45,7 @@ export class CountEviction {
     const { shards } = this.#holder
     let refusal = checkRoom(this.#holder, shard, key, NEW_COUNT)
     if (refusal === undefined || refusal.code === 'ERR_BUSY') return refusal
-    this.#holder.onFull('is full, and forgets the lowest counts')
+    this.#holder.problems.onFull('is full, and forgets the lowest counts')
     const isCrowded = refusal.code === 'ERR_TOO_LARGE'
     while (this.#victims.length > 0 && !this.#isCurrent(this.#victims.at(-1) as Victim)) this.#victims.pop()
     if (!isCrowded && this.#victims.length === 0) this.#victims = this.#lowestIn(shards.local, shards.local.keys)

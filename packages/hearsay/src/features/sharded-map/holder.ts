@@ -1,4 +1,4 @@
-import { type BoundedMap, errorMessage, HearsayError } from 'hearsay-common'
+import { type BoundedMap, errorMessage } from 'hearsay-common'
 import { fileError, type ReadyCheck, type WaitOptions } from 'hearsay-common/io'
 import type { PeerId } from '../../core/env.ts'
 import type { ViewRegister } from '../../core/ports.ts'
@@ -8,28 +8,19 @@ import type { Context } from '../../plugin-api/context.ts'
 import type { Finding } from '../../transport/ports.ts'
 import { type BaseContext, BaseRing, listNames, type RingStats } from '../ring/index.ts'
 import type { ShardedMapEvents } from './api.ts'
+import { type DiskState, MapFindings } from './findings.ts'
 import type { MapDirectory } from './map-directory.ts'
 import type { ReplicationEvent } from './protocol/protocol.ts'
+import { SILENCE_MS } from './protocol/recovery.ts'
 import type { ReplicatedShards } from './protocol/replicated-shards.ts'
-import { type Replication, SILENCE_MS, TOMBSTONE_MS } from './protocol/replication.ts'
+import type { Replication } from './protocol/replication.ts'
 import type { ReplicationLayer } from './protocol/replication-layer.ts'
 import { type Dot, Entry } from './protocol/shard-copy.ts'
 import type { SilentMember } from './silent-members.ts'
+import { TombstonePolicy } from './tombstone-policy.ts'
 
-const MAX_TOMBSTONES = 100_000
-/** A map may keep one tombstone for every this many bytes of `maxBytes`. Tombstones do not use up `maxBytes`. */
-const BYTES_PER_TOMBSTONE = 1024
 /** The most keys that a leaving member lists when it reports the keys that it could not hand over. */
 const MAX_REPORTED_KEYS = 10_000
-/** How long `findings()` keeps reporting a full map after a write was refused or a session was evicted. */
-const FULL_MS = 600_000
-/** A map that uses more than this multiple of `maxBytes` has been overfilled by a change of the members. */
-const OVERFULL_MULTIPLE = 1.25
-/** What to do about a full map. */
-export const FULL_ADVICE = 'delete keys, shorten their TTLs, add members, or raise maxBytes'
-/** The advice for keys whose copies are all on failed members. */
-const AWAITED_ADVICE =
-  'start them or repair the network, or give their keys up with node.remove(name, { prune: true }) or "hearsay remove --prune"'
 
 /** The settings and the services that a {@link Holder} needs from its plugin. */
 export interface HolderOptions {
@@ -59,6 +50,8 @@ export interface HolderOptions {
 export class Holder extends BaseRing<ShardedMapEvents> {
   readonly shards: ReplicatedShards
   readonly options: HolderOptions
+  readonly problems: MapFindings
+  readonly tombstones: TombstonePolicy
   /**
    * What the map is used for. If this node has no session store or Keyv store on the map, it infers the purpose from
    * the writes that other members send.
@@ -67,18 +60,11 @@ export class Holder extends BaseRing<ShardedMapEvents> {
   /** Called before a map's only member gives up its keys. Returns a promise if pending work must finish first. */
   beforeHandOver: ((limits: WaitOptions) => Promise<void> | undefined) | undefined
   readonly #replication: Replication
-  readonly #openedAt: number
-  /** The failed members, by name. While there are any, deletions leave tombstones, and a timer reviews the list. */
-  readonly #failed = new Map<string, { readonly instance: number; hasExited: boolean }>()
   /** The silent members that turned out to have exited while the map was new. */
   readonly #exited = new Set<number>()
   /** Settles when this node has opened its copy on the disk. Until then, it owns no keys. */
   readonly #opening: Promise<void> | undefined
-  #disk: 'none' | 'opening' | 'full' | 'open' | HearsayError = 'none'
-  /** The ids of the members whose absence has been reported. */
-  #away: ReadonlySet<number> = new Set()
-  /** The latest finding about the map being full, such as a refused write, and when it occurred. */
-  #full: (Finding & { readonly at: number }) | undefined
+  #disk: DiskState = 'none'
   #losses = 0
   #isOnProbation = true
   #isProgressDue = false
@@ -92,7 +78,6 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     const { host, node, ownership, hasQuorum } = context
     const { layer, register, backups, maxBytes, fatalBytes, storage } = options
     this.options = options
-    this.#openedAt = host.elapsed()
     if (register === undefined) ownership.waitForPeers(() => this.#replication.isMovingKeys) // with a quorum, a new member waits for its vote instead
     this.shards = this.#replication = layer.open(ownership, {
       instance: Number.parseInt(node.instance, 16),
@@ -112,6 +97,12 @@ export class Holder extends BaseRing<ShardedMapEvents> {
       hasQuorum,
       resolve: (...conflict) => this.#resolve(...conflict),
     })
+    this.problems = new MapFindings(context, this.#replication, options)
+    this.tombstones = new TombstonePolicy(context, this.#replication, {
+      maxBytes,
+      isStopped: () => this.isStopped,
+      checkExit: (...member) => this.#checkExit(...member),
+    })
     if (storage === undefined) ownership.onPrepared()
     this.#opening = storage && this.#open(storage)
     this.#opening?.catch(() => {}) // it is a finding, and `ready()` rejects
@@ -127,56 +118,18 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     return this.#disk === 'opening' || this.#disk === 'full'
   }
 
-  get maxTombstones(): number {
-    return Math.min(MAX_TOMBSTONES, this.options.maxBytes() / BYTES_PER_TOMBSTONE)
-  }
-
-  /**
-   * Returns the tombstone for a deletion, or undefined if the key can simply be removed. A tombstone is needed only if
-   * the other side of a partition may have the key too. There is also none once `maxTombstones` is reached.
-   */
-  tombstone(dot: Dot): Entry | undefined {
-    const replication = this.#replication
-    const now = this.context.host.elapsed()
-    if (replication.isAlone && now - this.#openedAt < TOMBSTONE_MS) replication.keepTombstones(60_000) // it may meet a cluster
-    if (!replication.mayBeSplit || replication.local.tombstones >= this.maxTombstones) return undefined
-    return new Entry(dot, undefined, now + TOMBSTONE_MS)
-  }
-
-  /** Returns the error for a key whose shard is `unavailable`. */
-  unavailable(): HearsayError {
-    const problem = `all copies of a key in ${this.context.settings.subject} are on members that have failed`
-    return new HearsayError('ERR_UNAVAILABLE', `${problem} (${this.#listAwaited()}): ${AWAITED_ADVICE}`)
-  }
-
-  /**
-   * Checks that a deletion of all keys has reached every copy. Call it after that deletion.
-   * @throws {HearsayError} `ERR_UNAVAILABLE` if a missing member may bring some back.
-   */
-  assertComplete(): void {
-    if (this.shards.awaited.length === 0) return
-    throw new HearsayError('ERR_UNAVAILABLE', `${this.#describeAwaited()}, so those remain: ${AWAITED_ADVICE}`)
-  }
-
   onEvent(event: ReplicationEvent): void {
     const { host, run } = this.context
     if (event.type === 'awaiting') this.#onAwaiting()
     if (event.type === 'send-due') host.afterCallback(() => run(() => this.#replication.flush()))
-    else if (event.type === 'failed') this.#onFailed(event.name, event.instance)
+    else if (event.type === 'failed') this.tombstones.onFailed(event.name, event.instance)
     else if (event.type === 'loss') this.#onLoss(event.members)
-    else if (event.type === 'gave-up') this.#onGaveUp(event.members)
+    else if (event.type === 'gave-up') this.problems.onGaveUp(event.members)
     else if (event.type === 'rejected') this.plugin.countDrop('ERR_OUT_OF_RANGE')
     else if (event.type === 'overfull') this.#onOverfull()
     else if (event.type === 'failover') host.afterCallback(() => this.#onFailover())
     else if (event.type === 'evicted') this.#onEvicted()
     else this.#scheduleProgress()
-  }
-
-  /** Reports a consequence of the map being full, as a finding and as a warning. */
-  onFull(problem: string, advice: string = FULL_ADVICE): void {
-    const { settings, host, warn } = this.context
-    this.#full = { code: 'ERR_STORE_FULL', message: `${settings.subject} ${problem}`, advice, at: host.elapsed() }
-    warn('ERR_STORE_FULL', `it ${problem}: ${advice}`)
   }
 
   override async handOver(limits: WaitOptions, phase?: 'draining' | 'closing'): Promise<string[]> {
@@ -192,7 +145,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
 
   override onProgress(): void {
     if (this.#isOnProbation && !this.#mustWaitForVote()) this.updateWeight()
-    this.#reportAway()
+    this.problems.reportAway(this.#isOpening)
     super.onProgress()
   }
 
@@ -220,58 +173,11 @@ export class Holder extends BaseRing<ShardedMapEvents> {
   }
 
   override describeWait(): string {
-    const busy = this.options.storage?.directory.busy
-    if (this.#isOpening && this.context.ownership.hasJoined) return 'it has not opened its copy on the disk yet'
-    const failed = this.#replication.change.participants.find(
-      ({ link }) => link.hasDiskFailed && !this.#replication.primary.isExcused(link),
-    )
-    if (failed !== undefined) return `the disk of ${failed.link.name} is full or broken: repair it, or stop that member`
-    if (!this.#replication.isWaitingForDisks) return super.describeWait()
-    if (this.context.ownership.hasWaitingPeer) return 'another member is still opening the map'
-    return busy
-      ? `a process that is not a member is using ${busy}`
-      : 'it waits for missing members that may have its keys'
+    return this.problems.describeWait(this.#isOpening) ?? super.describeWait()
   }
 
   override findings(): Finding[] {
-    const { settings, ownership, host } = this.context
-    const { backups } = this.options
-    const holders = this.shards.view?.placement.candidates.length ?? Number.POSITIVE_INFINITY
-    const findings = super.findings().concat(this.options.storage?.directory.finding ?? [])
-    if (ownership.self.weight > 0 && holders <= backups && this.#disk !== 'open') {
-      const message = `${settings.subject} needs ${backups + 1} members for its backups, but has ${holders}, so a crash can lose keys`
-      findings.push({
-        code: 'ERR_NO_BACKUP',
-        message,
-        advice: 'start more members that open the map with a weight above 0',
-      })
-    }
-    if (this.shards.awaited.length > 0)
-      findings.push({ code: 'ERR_UNAVAILABLE', message: this.#describeAwaited(), advice: AWAITED_ADVICE })
-    const withoutDisk = this.shards.view?.placement.candidates.filter(({ hasDisk }) => !hasDisk) ?? []
-    if (this.#disk === 'open' && withoutDisk.length > 0) {
-      const message = `${settings.subject} is not stored on ${listNames(withoutDisk.map(({ name }) => name))}, so a stop can lose keys`
-      findings.push({ code: 'ERR_BAD_OPTION', message, advice: 'set dataDir on every member that keeps keys' })
-    }
-    if (this.#full !== undefined && host.elapsed() - this.#full.at < FULL_MS) {
-      const { code, message, advice } = this.#full
-      findings.push({ code, message, advice })
-    }
-    const { bytes } = this.shards.local
-    if (this.#full === undefined && bytes > OVERFULL_MULTIPLE * this.options.maxBytes() && this.isHandedOver) {
-      const message = `${settings.subject} does not fit: it uses ${bytes} bytes on this node, which is more than maxBytes`
-      findings.push({ code: 'ERR_STORE_FULL', message, advice: FULL_ADVICE })
-    }
-    const { isActive, isHung } = this.#replication.failover
-    if (isActive || isHung) {
-      const message = `${settings.subject} stores no keys on this node, because its disk ${isHung ? 'hangs' : 'is failing'}`
-      findings.push({ code: 'ERR_FILE', message, advice: 'free up space or repair the disk; no restart is needed' })
-    }
-    if (typeof this.#disk === 'object') {
-      const message = `${settings.subject} keeps no keys on this node: ${this.#disk.message}`
-      findings.push({ code: 'ERR_FILE', message, advice: 'resolve that, and restart the process' })
-    }
-    return findings
+    return [...super.findings(), ...this.problems.list(this.#disk)]
   }
 
   override stats(): RingStats {
@@ -364,14 +270,12 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     })
   }
 
-  #onGaveUp(members: readonly string[]): void {
-    const problem = `it starts without ${listNames(members)}, whose disks may have newer values: start them if they do`
-    this.context.warn('ERR_UNAVAILABLE', problem)
-  }
-
   #onOverfull(): void {
     this.plugin.countDrop('ERR_OUT_OF_RANGE')
-    this.onFull('does not fit on its members, so its writes wait', 'add members, or raise maxBytes and the heap limit')
+    this.problems.onFull(
+      'does not fit on its members, so its writes wait',
+      'add members, or raise maxBytes and the heap limit',
+    )
   }
 
   #onFailover(): void {
@@ -381,19 +285,9 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     this.updateWeight()
   }
 
-  /** Reports the eviction of a session in use, which logs a user out. In a cache, such an eviction is normal. */
+  /** In a cache, the eviction of an entry in use is normal. */
   #onEvicted(): void {
-    const advice = 'raise maxBytes or the heap, add members, shorten maxAge, or limit how often a client can log in'
-    if (this.purpose === 'sessions')
-      this.onFull('is full, and logs out the users who have been idle for longest', advice)
-  }
-
-  #listAwaited(): string {
-    return listNames(this.shards.awaited.map(({ name }) => name))
-  }
-
-  #describeAwaited(): string {
-    return `${this.context.settings.subject} has keys whose only copies are on failed members: ${this.#listAwaited()}`
+    if (this.purpose === 'sessions') this.problems.onSessionEvicted()
   }
 
   /**
@@ -407,18 +301,6 @@ export class Holder extends BaseRing<ShardedMapEvents> {
       if (!hasDisk) this.#checkExit(name, instance, onExited)
       else if (this.plugin.membership.serf.layer.isPruned(name)) host.defer(onExited)
     }
-  }
-
-  /** Warns when the map starts serving without the keys that are only on missing members' disks. */
-  #reportAway(): void {
-    const { awaited, restoredIn, hasUnavailable } = this.shards
-    if (hasUnavailable || restoredIn === undefined || this.#isOpening) return // this node may be bringing them back
-    if (awaited.some(({ id }) => !this.#away.has(id)))
-      this.context.warn(
-        'ERR_UNAVAILABLE',
-        `the keys on the disks of ${this.#listAwaited()} are empty until those members return`,
-      )
-    this.#away = new Set(awaited.map(({ id }) => id))
   }
 
   #onLoss(members: readonly string[]): void {
@@ -450,25 +332,6 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     if (isReplaced || hasExited || membership.serf.layer.hasLeft(name)) host.defer(onExited)
     else if (peer !== undefined && (address !== undefined || membership.isSameHost(membership.self, peer)))
       run(() => membership.swim.layer.checkExit({ node: name, peer }, () => host.defer(onExited)))
-  }
-
-  /** Keeps writing tombstones for as long as a failed member may be on the other side of a partition. */
-  #onFailed(name: string, instance: number): void {
-    this.#replication.keepTombstones(TOMBSTONE_MS)
-    if (this.#failed.size === 0) this.context.host.schedule(TOMBSTONE_MS / 3, () => this.#reviewFailed())
-    this.#failed.set(name, { instance, hasExited: false })
-  }
-
-  #reviewFailed(): void {
-    if (this.isStopped) return
-    const { host, node } = this.context
-    for (const [name, member] of this.#failed) {
-      if (member.hasExited || node.member(name)?.status !== 'failed') this.#failed.delete(name)
-      else this.#checkExit(name, member.instance, () => (member.hasExited = true))
-    }
-    if (this.#failed.size === 0) return
-    this.#replication.keepTombstones(TOMBSTONE_MS)
-    host.schedule(TOMBSTONE_MS / 3, () => this.#reviewFailed())
   }
 
   async #open({ directory, admission }: NonNullable<HolderOptions['storage']>): Promise<void> {

@@ -170,7 +170,7 @@ export class MapService {
     const shard = shards.open(id)
     if (shard === undefined) {
       const isFinal = this.#holder.requiresQuorum && shards.availabilityOf(id) === 'unavailable'
-      return isFinal ? failure(this.#holder.unavailable()) : RETRY
+      return isFinal ? failure(this.#holder.problems.unavailable()) : RETRY
     }
     const isLazyBatch = operations.every(isLazy)
     const recorded = sequence > 0 ? shards.local.resultOf(id, slot, sequence) : undefined
@@ -233,7 +233,7 @@ export class MapService {
           if (!isLazyBatch) this.#assertStorable(shard)
           const refusal = type === OPERATIONS.count ? undefined : checkRoom(this.#holder, shard, key, outcome.entry)
           if (refusal?.code === 'ERR_STORE_FULL')
-            this.#holder.onFull('is full, and refuses writes that need more memory')
+            this.#holder.problems.onFull('is full, and refuses writes that need more memory')
           if (refusal !== undefined) throw refusal
           entry = outcome.entry
           last = stamp
@@ -316,7 +316,7 @@ export class MapService {
     for (const { type, argument } of operations) {
       if (isEvictable(type)) this.#holder.purpose ??= type === OPERATIONS.save ? 'sessions' : 'cache'
       if (isEvictable(type)) largest = Math.max(largest, (argument as Uint8Array).length)
-      else if (type === OPERATIONS.destroy) this.#shards.eviction.limitTombstones(this.#holder.maxTombstones)
+      else if (type === OPERATIONS.destroy) this.#shards.eviction.limitTombstones(this.#holder.tombstones.max)
     }
     const keys = largest < 0 ? [] : crowdedKeys(shard, key, largest, this.#now)
     if (keys.length > 0) this.#shards.remove(shard, keys)
@@ -365,7 +365,7 @@ export class MapService {
       const stamp = shards.nextStamp(shard)
       const change = {
         ...stamp,
-        entries: live.map((key) => [key, this.#holder.tombstone(stamp)] as const),
+        entries: live.map((key) => [key, this.#holder.tombstones.create(stamp)] as const),
         result: undefined,
       }
       writes.push(new Promise((resolve) => run(() => shards.write(shard, change, resolve))))
@@ -435,7 +435,7 @@ export class MapService {
     // because the other side of a partition may have renewed the session.
     if (this.#holder.purpose === 'sessions' && operation.condition === current?.version)
       return { response: YES, entry: undefined }
-    const entry = stored?.isFinal === true ? undefined : this.#holder.tombstone(dot) // the other side may have the key
+    const entry = stored?.isFinal === true ? undefined : this.#holder.tombstones.create(dot) // the other side may have the key
     return entry === undefined && current === undefined ? { response: NO } : { response: existed, entry }
   }
 
@@ -470,7 +470,7 @@ export class MapService {
     const after = applyCount(before, operation, now, Math.max(leftMs, minLeftMs))
     const response = encodeTotal(true, time, operation.condition === COUNTS.reset ? before : after, now)
     if (after === before) return { response }
-    if (after === undefined) return { response, entry: this.#holder.tombstone(dot) }
+    if (after === undefined) return { response, entry: this.#holder.tombstones.create(dot) }
     return { response, entry: this.#entryOf(after, dot) }
   }
 

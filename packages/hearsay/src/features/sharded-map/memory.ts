@@ -1,5 +1,6 @@
 import { HearsayError } from 'hearsay-common'
-import { FULL_ADVICE, type Holder } from './holder.ts'
+import { FULL_ADVICE } from './findings.ts'
+import type { Holder } from './holder.ts'
 import { stalenessOf } from './protocol/eviction.ts'
 import type { LocalShard } from './protocol/replicated-shards.ts'
 import { type Entry, MAX_COPIED_BYTES, MAX_SHARD_BYTES, sizeOf, USES, withIndex } from './protocol/shard-copy.ts'

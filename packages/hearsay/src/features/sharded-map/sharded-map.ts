@@ -229,7 +229,7 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
 
   async clear(options: RequestOptions = {}): Promise<void> {
     for (let from = 0; from < SHARD_COUNT; ) from = (await this.#scan(SCANS.clear, from, options)).next
-    this.holder.assertComplete()
+    this.holder.problems.assertComplete()
   }
 
   protected override readyCheck(): ReadyCheck {

@@ -2,7 +2,8 @@ import type { Env, PeerId } from '../../../core/env.ts'
 import type { Layer } from '../../../core/layer.ts'
 import type { ShardOwnership } from '../../../core/ports.ts'
 import type { ReplicationBatch, ReplicationEvent } from './protocol.ts'
-import { Replication, type ReplicationOwner } from './replication.ts'
+import type { ReplicationOwner } from './replica-context.ts'
+import { Replication } from './replication.ts'
 
 /** Runs one {@link Replication} per open map. */
 export class ReplicationLayer implements Layer<ReplicationBatch> {

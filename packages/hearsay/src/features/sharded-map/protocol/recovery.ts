@@ -1,0 +1,170 @@
+import { awaitedIn, type Outages } from './history.ts'
+import type { ReplicaContext } from './replica-context.ts'
+import { TOMBSTONE_MS, type Tombstones } from './tombstones.ts'
+import type { View, ViewMember } from './view.ts'
+import type { ViewChange } from './view-change.ts'
+import { until, type Work } from './work.ts'
+
+/**
+ * Without `requireQuorum`, a shard that has no reachable copy waits until its holders have been silent for this long.
+ * Most outages are shorter, and an empty shard would log users out and let clients overwrite their keys.
+ */
+export const SILENCE_MS = 30_000
+/** The ticks between two searches of the data directory: while a view change waits, while a shard does, and afterward. */
+const SEARCH_TICKS = { waiting: 2, unavailable: 10, later: 60 } as const
+
+type RecoveringReplica = Omit<ReplicaContext, 'local' | 'primary'> & { readonly tombstones: Tombstones }
+
+/** Waits for the missing members that may have the only copies of some keys, and looks for their disks. */
+export class Recovery {
+  awaited: readonly ViewMember[] = []
+  readonly #replica: RecoveringReplica
+  /** The time at which this node began to wait for members that are down, and whose disks may have newer copies. */
+  #waitingSince: number | undefined
+  /** For each awaited member that keeps shards unavailable: when this node gives up on it. */
+  #deadlines = new Map<number, number>()
+  /** The ids of the members whose loss was last reported. */
+  #reported: ReadonlySet<number> = new Set()
+  #ticks = 0
+
+  constructor(replica: RecoveringReplica) {
+    this.#replica = replica
+  }
+
+  get hasUnavailable(): boolean {
+    return this.#deadlines.size > 0
+  }
+
+  get isWaitingForDisks(): boolean {
+    return this.#waitingSince !== undefined
+  }
+
+  /**
+   * Records that a missing member, whose copies the map was waiting for, will not return. Starts a view change, which
+   * tells the other members.
+   */
+  onExited(id: number): void {
+    const { history, viewChanger } = this.#replica
+    if (this.#replica.isClosed || history.exited.has(id) || !this.awaited.some((member) => member.id === id)) return
+    history.exited.add(id)
+    viewChanger.restart()
+  }
+
+  onTick(): void {
+    const { env, ownership, links } = this.#replica
+    const overdue = [...this.#deadlines].flatMap(([id, deadline]) => (deadline <= env.now() ? id : []))
+    if (overdue.length > 0 && (this.#replica.change.phase === 'settled' || this.#replica.hasDiskFailed))
+      this.#giveUp(overdue)
+    if (++this.#ticks % 10 !== 0) return
+    // Search the data directory again. A paused process that had a copy open may have exited since the last search.
+    const isSearchDue = this.#ticks % SEARCH_TICKS[this.hasUnavailable ? 'unavailable' : 'later'] === 0
+    if (this.awaited.length > 0 && this.#replica.change.phase === 'settled' && isSearchDue)
+      this.#replica.disk?.directory.search(new Set(this.#replica.change.present), () => {})
+    for (const { peer, isOverdue } of ownership.awaited) if (isOverdue) ownership.checkConnection(peer)
+    const isLinked = (instance: number): boolean => [...links.values()].some((link) => link.instance === instance)
+    for (const one of this.awaited) if (this.hasClosed(one) && !isLinked(one.instance)) this.onExited(one.id)
+    if (this.awaited.length > 0) this.#replica.emit('awaiting')
+  }
+
+  *waitTicks(count: number): Work {
+    const end = this.#ticks + count
+    yield* until(() => this.#ticks >= end)
+  }
+
+  /**
+   * Looks for the copies of missing members in the data directory. Returns the outages that remain.
+   *
+   * It also waits while the history itself may be incomplete. After a pause, or after all members have stopped, any
+   * missing owner may have run last (Skeen, "Determining the Last Process to Fail", 1985). If the map is new to all
+   * members of the view, a silent member may have had it open.
+   */
+  *awaitDisks({ present }: ViewChange, view: View, outages: Outages): Work<Outages> {
+    const { env, ownership, owner, history, status, tombstones } = this.#replica
+    const isColdStart = !history.isUnbrokenIn(view)
+    const away = yield* outages.findAwaited()
+    const missing = isColdStart || status.state === 'outdated' ? history.missingOwners(present) : []
+    const mayBeOutdated = missing.length > 0
+    const withDisks = view.members.filter(({ hasDisk }) => hasDisk)
+    const hasReturned = ({ name }: ViewMember): boolean => withDisks.some((member) => member.name === name)
+    const down = isColdStart ? missing.filter((one) => !hasReturned(one) && !history.timedOut.has(one.id)) : []
+    const waitMs = (): number =>
+      Math.max(
+        down.length > 0 ? SILENCE_MS - owner.seedWaitMs() : 0,
+        mayBeOutdated && (!isColdStart || withDisks.length < owner.liveCount()) ? owner.graceMs : 0,
+        (history.latest === 0 || down.length > 0) && owner.hasSilentMembers() ? SILENCE_MS : 0,
+      )
+    const known = new Set(present)
+    for (let isDone = !isColdStart && !mayBeOutdated && away.length === 0; !isDone; ) {
+      const since = (this.#waitingSince ??= env.now())
+      let isBusy = this.#replica.disk === undefined ? false : undefined
+      this.#replica.disk?.directory.search(known, (result) => ((isBusy = result), this.#replica.wake()))
+      yield* until(() => isBusy !== undefined)
+      // Keep waiting for as long as a process that is not a member has a copy open on this host, if that copy may have
+      // the newest data.
+      isDone = env.now() >= since + waitMs() && !(isBusy && (isColdStart || mayBeOutdated))
+      if (!isDone) yield* this.waitTicks(SEARCH_TICKS.waiting)
+    }
+    // A member that has just returned may have the map open. One that is about to enter may have the only copy on its disk.
+    yield* until(() => ownership.isConfirmed && !(isColdStart && ownership.hasWaitingPeer))
+    if (down.length > 0) {
+      const members = [...new Set(down.map(({ name }) => name))]
+      env.emit({ type: 'gave-up', ring: ownership.ring, members })
+      this.#giveUp(down.map(({ id }) => id)) // so that the members which started later stop waiting too
+      yield 0 // that has abandoned this view change
+    }
+    this.#waitingSince = undefined
+    // Make deletions leave tombstones, because a stopped member may return with deleted keys on its disk. The same
+    // applies if the history is empty, because the members then cannot know whether such a disk exists.
+    const mayReturn = away.some((one) => one.view.hasDisks && !history.hasCollected(one.view))
+    if (mayBeOutdated || mayReturn || (view.hasDisks && history.latest === 0)) tombstones.keep(TOMBSTONE_MS)
+    // If a member has returned under the same name but without its stored copy, that copy is lost.
+    for (const member of away.flatMap(awaitedIn))
+      if (member.hasDisk && hasReturned(member)) history.exited.add(member.id)
+    return away.length === 0 ? outages : history.outagesIn(present, false)
+  }
+
+  /**
+   * Emits a `loss` event if the last copies of some keys are gone for good. Returns the outages whose missing members
+   * may still return with keys.
+   */
+  *report(outages: Outages): ReturnType<Outages['findAwaited']> {
+    const { env, ownership } = this.#replica
+    const lost = yield* outages.findLost()
+    const members = [...new Set(lost.map(({ name }) => name))]
+    if (lost.some(({ id }) => !this.#reported.has(id))) env.emit({ type: 'loss', ring: ownership.ring, members })
+    this.#reported = new Set(lost.map(({ id }) => id))
+    const awaited = yield* outages.findAwaited()
+    this.setAwaited([...new Map(awaited.flatMap(awaitedIn).map((member) => [member.id, member])).values()])
+    for (const member of this.awaited) if (this.hasClosed(member)) this.onExited(member.id)
+    yield 0 // that may have abandoned this view change
+    return awaited
+  }
+
+  setAwaited(members: readonly ViewMember[]): void {
+    const { env, owner, history } = this.#replica
+    const now = env.now()
+    const deadlineOf = ({ id, instance }: ViewMember): number =>
+      this.#deadlines.get(id) ?? (owner.register ? Infinity : now + SILENCE_MS - owner.silentMs(instance))
+    const silent = members.filter(({ id }) => !history.timedOut.has(id))
+    this.#deadlines = new Map(silent.map((member) => [member.id, deadlineOf(member)]))
+    this.awaited = members
+    this.#replica.emit('awaiting')
+  }
+
+  /**
+   * Returns whether a member that is missing from the map has closed the map, and so has discarded its copies. That is
+   * the case if the member's process is still running, unless it has left the copies on its disk.
+   */
+  hasClosed({ instance, hasDisk }: Pick<ViewMember, 'instance' | 'hasDisk'>): boolean {
+    if (hasDisk) return false
+    return instance === this.#replica.owner.instance || this.#replica.ownership.hasAnswered(instance)
+  }
+
+  /** Gives up on members that have been silent for too long. Starts a view change, which tells the other members. */
+  #giveUp(ids: readonly number[]): void {
+    const { history, viewChanger } = this.#replica
+    for (const id of ids) history.timedOut.add(id)
+    if (this.#replica.change.phase !== 'settled') for (const id of ids) this.#deadlines.delete(id) // or each tick would restart
+    viewChanger.restart()
+  }
+}

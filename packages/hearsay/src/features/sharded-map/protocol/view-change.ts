@@ -1,0 +1,37 @@
+import type { Ballot } from '../../../core/ports.ts'
+import type { Outages } from './history.ts'
+import type { Participant } from './link.ts'
+import { PHASES, type Phase } from './records.ts'
+import { until, type Work } from './work.ts'
+
+/** One attempt to move the map to a new view. Any change of the members abandons it, and starts the next. */
+export class ViewChange implements Ballot {
+  readonly number: number
+  readonly digest: number
+  phase: Phase = 'proposing'
+  participants: readonly Participant[] = []
+  /**
+   * The ids that count as present: those of the members, of the stored copies that the members have open, and of the
+   * earlier processes that wrote those copies.
+   */
+  present: ReadonlySet<number> = new Set()
+  outages: Outages | undefined
+  /** Whether every member of the last view that the voters recorded is missing. All shards are then unavailable. */
+  isBlocked = false
+  /** Whether this node has taken all of its shards over. */
+  isRestored = false
+
+  constructor(number: number, digest: number) {
+    this.number = number
+    this.digest = digest
+  }
+
+  /** Reports this node's part of the phase as done, and enters the next phase when all members have done so. */
+  *finishPhase(): Work {
+    const { phase, participants } = this
+    const index = PHASES.indexOf(phase)
+    if (index > 0) for (const { link } of participants) link.send({ type: 'done', phase })
+    yield* until(() => participants.every(({ done }) => PHASES.indexOf(done) >= index))
+    this.phase = PHASES[index + 1] as Phase
+  }
+}

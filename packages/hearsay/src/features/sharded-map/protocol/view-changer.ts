@@ -1,0 +1,212 @@
+import type { Outages } from './history.ts'
+import type { Link, Participant } from './link.ts'
+import type { Recovery } from './recovery.ts'
+import { readRegister, writeRegister } from './register-client.ts'
+import type { ReplicaContext } from './replica-context.ts'
+import { withIndex } from './shard-copy.ts'
+import { View } from './view.ts'
+import { ViewChange } from './view-change.ts'
+import { until, type Work } from './work.ts'
+
+/** How far other members can raise the view number per tick. Without a limit, one message could use up all numbers. */
+const MAX_NUMBER_STEP = 0x4000_0000
+
+type ChangingReplica = ReplicaContext & { readonly recovery: Recovery }
+
+/** The steps of a view change that depend on this node's memory. */
+export interface ViewChangeHooks {
+  /** Merges the stored copies into the table, and makes room if the table does not fit. */
+  load(): Work
+  onSettled(): void
+}
+
+/** Runs a member's view changes, one at a time. */
+export class ViewChanger {
+  change: ViewChange
+  /** The remaining steps of {@link change}. The caller advances them. */
+  work: Work | undefined
+  /** The memory of the copies that this node will drop when the view has settled. */
+  spareBytes = 0
+  readonly #replica: ChangingReplica
+  readonly #hooks: ViewChangeHooks
+  /**
+   * The names of the members of this node's first view whose links have never ended. Undefined until this node has
+   * collected the copies in a view.
+   */
+  #inEveryView: Set<string> | undefined
+  /** By member name, the furthest that a view change with that member has come since its link was opened. */
+  readonly #merges = new Map<string, 'collected' | 'settled'>()
+  #maxNumber: number
+
+  constructor(replica: ChangingReplica, firstNumber: number, hooks: ViewChangeHooks) {
+    this.#replica = replica
+    this.#hooks = hooks
+    this.change = new ViewChange(firstNumber, 0)
+    this.#maxNumber = firstNumber + MAX_NUMBER_STEP
+  }
+
+  /** Returns whether this node has been in a view without a member. */
+  hasRunWithout(member: string): boolean {
+    return this.#inEveryView?.has(member) === false
+  }
+
+  progressWith(member: string): 'collected' | 'settled' | undefined {
+    return this.#merges.get(member)
+  }
+
+  onLinkClosed({ name }: Link): void {
+    this.#inEveryView?.delete(name)
+    this.#merges.delete(name)
+  }
+
+  onTick(): void {
+    this.#maxNumber = this.change.number + MAX_NUMBER_STEP
+    this.followProposals()
+  }
+
+  /** Starts a view change whose number is higher than that of a stored view, however high that is. */
+  restartAfter(number: number): void {
+    this.#maxNumber = Math.max(this.#maxNumber, number + MAX_NUMBER_STEP)
+    this.restart(number + 1)
+  }
+
+  /**
+   * Starts the next view change under a new number. If another member has proposed a higher number for the same
+   * members, this node adopts that number.
+   */
+  restart(minNumber = 0, digest: number = this.change.digest): void {
+    const wanted = Math.min(Math.max(minNumber, this.#highestProposal(digest)), this.#maxNumber)
+    this.change = new ViewChange(Math.max(this.change.number + 1, wanted), digest)
+    this.work = this.#changeView(this.change)
+    this.#replica.wake()
+  }
+
+  #highestProposal(digest: number): number {
+    let highest = 0
+    for (const { participant } of this.#replica.links.values())
+      if (participant?.digest === digest) highest = Math.max(highest, participant.number)
+    return highest
+  }
+
+  /** Restarts if another member has proposed a higher number for the same members. */
+  followProposals(): void {
+    const { number, digest } = this.change
+    if (Math.min(this.#highestProposal(digest), this.#maxNumber) > number) this.restart()
+  }
+
+  *#changeView(change: ViewChange): Work {
+    const { ownership, owner, history, disk, local, primary, status, recovery } = this.#replica
+    const view = yield* this.#propose(change)
+    let outages = (change.outages = history.outagesIn(change.present, owner.register !== undefined))
+    const isOwner = ownership.self.weight > 0
+    const register = isOwner ? owner.register : undefined
+    if (view.placement.candidates.length === 0) {
+      status.onResigned()
+      yield* until(() => owner.hasQuorum()) // a minority's history may be outdated
+      return void (yield* recovery.report(outages))
+    }
+    status.onAgreed()
+    yield* change.finishPhase()
+
+    if (owner.register === undefined) outages = change.outages = yield* recovery.awaitDisks(change, view, outages)
+    yield* this.#hooks.load()
+    if (view.hasDisks) history.add(view)
+    if (disk !== undefined) yield* disk.record(history)
+    if (register !== undefined && !(yield* readRegister(this.#replica, change, register))) return
+    yield* change.finishPhase()
+
+    history.add(view)
+    disk?.enter(view)
+    status.onCollecting(view, isOwner)
+    local.view = view.number
+    yield* this.#offerCopies(change, view, outages)
+    yield* change.finishPhase()
+
+    const members = view.members.map(({ name, instance }) => ({ name, instance, hasExited: false }))
+    if (register !== undefined && (yield* writeRegister(this.#replica, change, register, members)) === undefined) return
+    const names = change.participants.map(({ link }) => link.name)
+    this.#inEveryView ??= new Set(names)
+    for (const name of names) if (!this.#merges.has(name)) this.#merges.set(name, 'collected')
+    primary.takeOver(view, change.participants, outages)
+    const awaited = yield* recovery.report(outages)
+    yield* primary.restoreAll(history.cost)
+    change.isRestored = true
+    this.#replica.emit('progress')
+    // A member that is alone does not wait for a full disk, so that it can still serve reads. If the history could not
+    // be stored, the member must keep the earlier views, because their writes may not be on its disk. A member that holds
+    // no shard need do neither.
+    const maySettle = disk === undefined || (yield* disk.record(history, this.#replica.isAlone || !isOwner)) || !isOwner
+    yield* change.finishPhase()
+
+    if (maySettle) history.settle(view, awaited)
+    const isRecorded = disk !== undefined && maySettle && (yield* disk.record(history))
+    yield* primary.dropSpareCopies()
+    yield* change.finishPhase()
+
+    if (isRecorded) disk.release(history)
+    status.onSettled(change, view, isOwner)
+    for (const name of names) this.#merges.set(name, 'settled')
+    this.spareBytes = 0
+    this.#hooks.onSettled()
+    this.#replica.emit('progress')
+  }
+
+  /**
+   * Proposes a view, and waits until all members have proposed the same one, and have received this node's earlier
+   * writes.
+   */
+  *#propose(change: ViewChange): Work<View> {
+    const { ownership, owner, history, disk, self } = this.#replica
+    const { number, digest } = change
+    const links = [...this.#replica.links.values()]
+    // Store this member's id before announcing it. Otherwise, after a crash, the other members could wait forever for
+    // an id that no disk has.
+    if (disk !== undefined && disk.view === undefined) yield* disk.record(history)
+    yield* until(() => ownership.isConfirmed)
+    const storedIds = disk?.ids ?? []
+    for (const link of links) link.send({ type: 'proposal', number, digest, replica: self, history, storedIds })
+    const sent = links.map(({ sequence }) => sequence)
+    const agrees = ({ participant, acknowledged }: Link, i: number): boolean =>
+      participant?.number === number && participant.digest === digest && acknowledged >= (sent[i] as number)
+    yield* until(() => ownership.isConfirmed && links.every(agrees))
+    change.participants = links.map(({ participant }) => participant as Participant)
+    const others = ownership.members.map(({ peer, instance, candidate: member }) => {
+      const { replica } = (this.#replica.links.get(peer) as Link).participant as Participant
+      return { ...member, ...replica, instance }
+    })
+    const theirIds = change.participants.flatMap((participant) => [participant.replica.id, ...participant.storedIds])
+    change.present = new Set([self.id, ...storedIds, ...theirIds])
+    for (const participant of change.participants) {
+      history.merge(participant.history)
+      yield participant.history.cost
+    }
+    return new View(change, [{ ...ownership.self, ...self, instance: owner.instance }, ...others])
+  }
+
+  *#offerCopies({ participants }: ViewChange, view: View, outages: Outages): Work {
+    const { local, primary, history } = this.#replica
+    const { cost } = history
+    const self = this.#replica.self.id
+    const links = new Map(participants.map(({ link }) => [link.instance, link]))
+    this.spareBytes = 0
+    for (const shard of local) {
+      if (!view.holdersOf(shard.id).some(({ id }) => id === self)) this.spareBytes += withIndex(0, shard.copy.bytes)
+      const owner = links.get(view.placement.owner(shard.id)?.instance ?? -1)
+      const isOutdated =
+        this.#replica.owner.register !== undefined &&
+        (history.hasReplaced(shard, self) || outages.isOutdated(shard, self))
+      // If this node is no longer the shard's owner and one of the shard's backups has failed, this node aborts its
+      // pending writes. They would never commit, because only the new owner can replace that backup.
+      if (isOutdated || (owner !== undefined && shard.backups.some(({ isClosed }) => isClosed))) primary.demote(shard)
+      if (isOutdated) local.drop(shard)
+      else owner?.send({ type: 'offer', shard: shard.id, offer: shard.copy })
+      yield cost
+    }
+    // Send every owner the highest request number that this node has seen in each client slot. A new owner needs these
+    // numbers to reject an old request that arrives late, instead of running it.
+    for (const slot of local.slots()) {
+      for (const { instance } of view.placement.candidates) links.get(instance)?.send({ type: 'slot', ...slot })
+      yield cost
+    }
+  }
+}

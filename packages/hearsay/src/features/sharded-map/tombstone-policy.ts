@@ -1,0 +1,68 @@
+import type { BaseContext } from '../ring/index.ts'
+import type { Replication } from './protocol/replication.ts'
+import { type Dot, Entry } from './protocol/shard-copy.ts'
+import { TOMBSTONE_MS } from './protocol/tombstones.ts'
+
+const MAX_TOMBSTONES = 100_000
+/** A map may keep one tombstone for every this many bytes of `maxBytes`. Tombstones do not use up `maxBytes`. */
+const BYTES_PER_TOMBSTONE = 1024
+
+/** The services that a {@link TombstonePolicy} needs from its holder. */
+export interface TombstoneOwner {
+  maxBytes(): number
+  isStopped(): boolean
+  /** Calls `onExited` if a failed member is known not to return. */
+  checkExit(name: string, instance: number, onExited: () => void): void
+}
+
+/** Decides whether a client's deletion leaves a tombstone, from what the node knows about failed members. */
+export class TombstonePolicy {
+  readonly #context: BaseContext
+  readonly #replication: Replication
+  readonly #owner: TombstoneOwner
+  readonly #openedAt: number
+  /** The failed members, by name. While there are any, deletions leave tombstones, and a timer reviews the list. */
+  readonly #failed = new Map<string, { readonly instance: number; hasExited: boolean }>()
+
+  constructor(context: BaseContext, replication: Replication, owner: TombstoneOwner) {
+    this.#context = context
+    this.#replication = replication
+    this.#owner = owner
+    this.#openedAt = context.host.elapsed()
+  }
+
+  get max(): number {
+    return Math.min(MAX_TOMBSTONES, this.#owner.maxBytes() / BYTES_PER_TOMBSTONE)
+  }
+
+  /**
+   * Returns the tombstone for a deletion, or undefined if the key can simply be removed. A tombstone is needed only if
+   * the other side of a partition may have the key too. There is also none once {@link max} is reached.
+   */
+  create(dot: Dot): Entry | undefined {
+    const replication = this.#replication
+    const now = this.#context.host.elapsed()
+    if (replication.isAlone && now - this.#openedAt < TOMBSTONE_MS) replication.keepTombstones(60_000) // it may meet a cluster
+    if (!replication.mayBeSplit || replication.local.tombstones >= this.max) return undefined
+    return new Entry(dot, undefined, now + TOMBSTONE_MS)
+  }
+
+  /** Keeps writing tombstones for as long as a failed member may be on the other side of a partition. */
+  onFailed(name: string, instance: number): void {
+    this.#replication.keepTombstones(TOMBSTONE_MS)
+    if (this.#failed.size === 0) this.#context.host.schedule(TOMBSTONE_MS / 3, () => this.#reviewFailed())
+    this.#failed.set(name, { instance, hasExited: false })
+  }
+
+  #reviewFailed(): void {
+    if (this.#owner.isStopped()) return
+    const { host, node } = this.#context
+    for (const [name, member] of this.#failed) {
+      if (member.hasExited || node.member(name)?.status !== 'failed') this.#failed.delete(name)
+      else this.#owner.checkExit(name, member.instance, () => (member.hasExited = true))
+    }
+    if (this.#failed.size === 0) return
+    this.#replication.keepTombstones(TOMBSTONE_MS)
+    host.schedule(TOMBSTONE_MS / 3, () => this.#reviewFailed())
+  }
+}
