@@ -34,6 +34,7 @@ import {
 import { PARTITION_PROTOCOL } from '../../packages/hearsay/src/features/partition/protocol/protocol.ts'
 import { PAYLOADS_TAGS } from '../../packages/hearsay/src/features/payloads/protocol/messages.ts'
 import { PAYLOADS_PROTOCOL } from '../../packages/hearsay/src/features/payloads/protocol/protocol.ts'
+import { QUORUM_PROTOCOL, QUORUM_TAGS } from '../../packages/hearsay/src/features/quorum/protocol/messages.ts'
 import { QUARANTINE_PROTOCOL } from '../../packages/hearsay/src/features/reputation/protocol/protocol.ts'
 import { MAP_PROTOCOL, MAP_TAGS } from '../../packages/hearsay/src/features/sharded-map/protocol/requests.ts'
 import {
@@ -87,6 +88,7 @@ export const BUILT_IN_PROTOCOLS: readonly Protocol[] = [
   PLUMTREE_PROTOCOL,
   PUBSUB_PROTOCOL,
   RENDEZVOUS_PROTOCOL,
+  QUORUM_PROTOCOL,
   RING_PROTOCOL,
   RUMOR_PROTOCOL,
   STEM_PROTOCOL,
@@ -190,10 +192,56 @@ const configurations = {
   proposed: few(configuration),
   ended: few(fc.record({ instanceId: uint, hasLeft: flag, ageMs: uint })),
 }
-const lease = fc.record({ instance: uint, round: uint, remainingMs: float })
 const ballot = fc.record({ number: uint, digest: uint })
-const viewMembers = few(fc.record({ name: topic, instance: uint, hasExited: flag }))
+const viewMembers = few(fc.record({ name: topic, machine: uint, hasDisk: flag, hasExited: flag }))
 const views = few(fc.record({ ring: topic, promised: ballot, accepted: ballot, members: viewMembers }))
+const machine = {
+  id: uint,
+  name: topic,
+  host: topic,
+  address: topic,
+  storage: uint,
+  createdAt: uint,
+  isListed: flag,
+  isWitness: flag,
+}
+const roster = fc.record({
+  id: uint,
+  number: uint,
+  voters: few(fc.record({ ...machine, since: uint })),
+  floor: uint,
+  takeover: fc.record({ below: uint, survivors: few(uint) }),
+  lostBelow: uint,
+})
+const holder = fc.record({
+  instance: uint,
+  machine: uint,
+  round: uint,
+  lengthMs: uint,
+  remainingMs: float,
+  hasLock: flag,
+  hasExited: flag,
+})
+const ledger = fc.record({
+  roster,
+  promised: ballot,
+  accepted: fc.record({ ballot, roster }),
+  views,
+  holders: few(holder),
+})
+const quorumExchange = {
+  status: fc.record({
+    version: uint,
+    machine: fc.record(machine),
+    group: topic,
+    cluster: uint,
+    role: uint,
+    unfitness: uint,
+    hasHadLease: flag,
+  }),
+  round: uint,
+  digest: uint,
+}
 const agedPeers = few(fc.record({ peer, age: uint }))
 const digest = {
   lines: few(fc.record({ peer, instance: uint, version: uint, checksum: uint })),
@@ -231,14 +279,15 @@ export const envelopes: fc.Arbitrary<Envelope> = fc.oneof(
   of(PARTITION_PROTOCOL, PARTITION_TAGS.more, sightings),
   of(PARTITION_PROTOCOL, PARTITION_TAGS.configurations, configurations),
   of(PARTITION_PROTOCOL, PARTITION_TAGS.poll, configurations),
-  of(PARTITION_PROTOCOL, PARTITION_TAGS.configurations, {
-    ...configurations,
-    leases: few(lease),
-    views,
-    granted: uint,
+  of(QUORUM_PROTOCOL, QUORUM_TAGS.request, quorumExchange),
+  of(QUORUM_PROTOCOL, QUORUM_TAGS.request, { ...quorumExchange, state: ledger, lease: holder }),
+  of(QUORUM_PROTOCOL, QUORUM_TAGS.answer, { ...quorumExchange, seen: uint }),
+  of(QUORUM_PROTOCOL, QUORUM_TAGS.answer, {
+    ...quorumExchange,
+    state: ledger,
+    seen: uint,
+    vote: fc.record({ isDurable: flag, siblings: few(uint) }),
   }),
-  of(PARTITION_PROTOCOL, PARTITION_TAGS.renew, { agreed: uint, lease, isCensus: flag }),
-  of(PARTITION_PROTOCOL, PARTITION_TAGS.grant, { from: uint, round: uint }),
   of(HYPARVIEW_PROTOCOL, HYPARVIEW_TAGS.join, {}),
   of(HYPARVIEW_PROTOCOL, HYPARVIEW_TAGS.forwardJoin, { newcomer: peer, hops: uint }),
   of(HYPARVIEW_PROTOCOL, HYPARVIEW_TAGS.neighbor, { isUrgent: flag }),
@@ -458,6 +507,7 @@ export const envelopes: fc.Arbitrary<Envelope> = fc.oneof(
     held: few(uint),
     wantsReply: flag,
     isBusy: flag,
+    cluster: uint,
     claims: few(fc.record({ shard: uint, generation: uint })),
     members: few(fc.record({ instance: uint, version: uint })),
     digest: uint,

@@ -61,6 +61,10 @@ export type {
 } from './features/federation/api.ts'
 export { federation } from './features/federation/index.ts'
 
+// The quorum
+export type { Quorum, QuorumApi, QuorumStatus, QuorumVoter } from './features/quorum/api.ts'
+export { witness } from './features/quorum/index.ts'
+
 // Rings and singletons
 export type {
   BalanceOptions,

@@ -1,4 +1,4 @@
-import { ViewRecords } from '../../../packages/hearsay/src/features/partition/protocol/view-records.ts'
+import { QuorumLayer } from '../../../packages/hearsay/src/features/quorum/protocol/quorum-layer.ts'
 import { Disk, type StoredCopy } from '../../../packages/hearsay/src/features/sharded-map/protocol/disk.ts'
 import { History, Outages } from '../../../packages/hearsay/src/features/sharded-map/protocol/history.ts'
 import { Link } from '../../../packages/hearsay/src/features/sharded-map/protocol/link.ts'
@@ -48,7 +48,7 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
   },
   'a write in a view that is not recorded': {
     size: 3,
-    plant: () => wrap(ViewRecords.prototype, 'write', (_, write, record) => write({ ...record, members: [] })),
+    plant: () => wrap(QuorumLayer.prototype, 'write', (_, write, record) => write({ ...record, members: [] })),
   },
   'a takeover without a holder of each view': {
     size: 5,
@@ -71,8 +71,8 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
   'views that are ordered by the wall clock': {
     size: 3,
     plant() {
-      const lagOf = new Map<ViewRecords, number>() // every other member's clock is 100 seconds behind
-      return wrap(ViewRecords.prototype, 'write', (self, write, record) => {
+      const lagOf = new Map<QuorumLayer, number>() // every other member's clock is 100 seconds behind
+      return wrap(QuorumLayer.prototype, 'write', (self, write, record) => {
         if (!lagOf.has(self)) lagOf.set(self, 100 * (lagOf.size % 2))
         const { number, digest } = record.accepted
         write({ ...record, accepted: { number: Math.max(0, number - (lagOf.get(self) ?? 0)), digest } })

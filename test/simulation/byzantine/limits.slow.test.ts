@@ -12,11 +12,9 @@ import {
 } from '../../../packages/hearsay/src/features/cache/protocol/messages.ts'
 import { CRDT_TAGS } from '../../../packages/hearsay/src/features/crdt/protocol/messages.ts'
 import { CRDT_PROTOCOL } from '../../../packages/hearsay/src/features/crdt/protocol/protocol.ts'
-import {
-  PARTITION_TAGS,
-  type PartitionMessage,
-} from '../../../packages/hearsay/src/features/partition/protocol/messages.ts'
+import { PARTITION_TAGS } from '../../../packages/hearsay/src/features/partition/protocol/messages.ts'
 import { PARTITION_PROTOCOL } from '../../../packages/hearsay/src/features/partition/protocol/protocol.ts'
+import type { QuorumMessage } from '../../../packages/hearsay/src/features/quorum/protocol/messages.ts'
 import { GCounter } from '../../../packages/hearsay/src/index.ts'
 import { SERF_TAGS } from '../../../packages/hearsay/src/membership/serf/messages.ts'
 import { Layers } from '../../../packages/hearsay/src/node/layers.ts'
@@ -86,28 +84,18 @@ describe('quorums', () => {
     return { ...cluster, served, cut: () => net.partition([mallory, a], [b, ...others]) }
   }
 
-  it('count a grant or a renewal only for the member that has sent it', async () => {
-    const { net, mallory, a, b, others, forge, tap, served, cut } = await split()
-    tap.rewrite = (sent, protocol) => {
-      const message = sent as PartitionMessage
-      if (protocol !== 'partition' || !('from' in message) || message.from !== instanceOf(mallory)) return sent
-      const round =
-        message.tag === PARTITION_TAGS.grant ? message.round : 'granted' in message ? message.granted : undefined
-      for (const voter of round === undefined ? [] : [b, ...others])
-        forge(a, PARTITION_PROTOCOL, { tag: PARTITION_TAGS.grant, from: instanceOf(voter), round: round as number })
-      return sent
-    }
-    cut()
-    await net.advance(3000)
+  it('count a request for a lease only for the member that has sent it', async () => {
+    const { net, a, b, tap } = await split()
     const before = refused(a)
-    expect([served(1), before > 0]).toEqual([0, true])
-    tap.rewrite = (message) => message
-    await net.advance(100)
-    const count = refused(a)
-    const lease = { instance: instanceOf(b), round: 1e6, remainingMs: 0 }
-    forge(a, PARTITION_PROTOCOL, { tag: PARTITION_TAGS.renew, agreed: 1, lease, isCensus: false })
-    await net.advance(100)
-    expect(refused(a)).toBe(count + 1)
+    let forged = 0
+    tap.rewrite = (sent, protocol) => {
+      const message = sent as QuorumMessage
+      if (protocol !== 'quorum' || !('lease' in message) || message.lease === undefined) return sent
+      forged++
+      return { ...message, lease: { ...message.lease, instance: instanceOf(b), round: 1e6, hasExited: true } }
+    }
+    await net.advance(3000)
+    expect([forged > 0, refused(a) > before, b.quorum.status().hasQuorum]).toEqual([true, true, true])
   })
 
   it('give a minority neither a majority nor a lease, whatever configuration a member announces', async () => {

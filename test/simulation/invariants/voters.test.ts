@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { ConfigurationAgreement } from '../../../packages/hearsay/src/features/partition/protocol/agreement.ts'
-import { Leases } from '../../../packages/hearsay/src/features/partition/protocol/leases.ts'
+import { Lease } from '../../../packages/hearsay/src/features/quorum/protocol/lease.ts'
 import { CounterRing } from '../../support/counter-ring.ts'
 
 /** Starts four voters with leases, lets one give its lease up, and splits them into halves. */
@@ -22,9 +22,12 @@ function violation(rule: string): object {
   return { code: 'ERR_INVARIANT', message: expect.stringContaining(rule) }
 }
 
-/** Makes a kind of majority accept two of the four voters. */
-function acceptHalf(method: 'isMajority' | 'isStrictMajority'): void {
-  vi.spyOn(ConfigurationAgreement.prototype, method).mockImplementation(function (this: ConfigurationAgreement, some) {
+/** Makes a majority accept two of the four voters. */
+function acceptHalf(): void {
+  vi.spyOn(ConfigurationAgreement.prototype, 'isMajority').mockImplementation(function (
+    this: ConfigurationAgreement,
+    some,
+  ) {
     const { members } = this.agreed
     return members.length === 0 ? some.size === 4 : 2 * members.filter((id) => some.has(id)).length >= members.length
   })
@@ -36,18 +39,13 @@ describe('the invariants of the voters', () => {
   it('hold without a bug', () => run(true))
 
   it('stop a node that takes half of the voters for a majority', async () => {
-    acceptHalf('isMajority')
+    acceptHalf()
     await expect(run(false)).rejects.toMatchObject(violation('a majority has more than half of the voters'))
   })
 
-  it('stop a node that takes a lease from half of the voters', async () => {
-    acceptHalf('isStrictMajority')
-    await expect(run(false)).rejects.toMatchObject(violation('a lease needs the grants of more than half'))
-  })
-
   it('find a lease that outlives its release, if the expensive ones are on', async () => {
-    vi.spyOn(Leases.prototype, 'release').mockReturnValue({ instance: 0, round: 0, remainingMs: 0 })
+    vi.spyOn(Lease.prototype, 'release').mockReturnValue()
     await run(false)
-    await expect(run(true)).rejects.toMatchObject(violation('a lease that is held or requested has a timer'))
+    await expect(run(true)).rejects.toMatchObject(violation('a lease is wanted, and has a timer'))
   })
 })

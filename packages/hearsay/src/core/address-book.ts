@@ -1,4 +1,5 @@
-import { formatHostPort, formatIp, isLoopback, normalizeIp, parseIp, sameBytes } from 'hearsay-common'
+import { formatHostPort, formatIp, normalizeIp, parseIp } from 'hearsay-common'
+import { isSameMachine } from './machine.ts'
 import type { PeerId } from './env.ts'
 
 /** The IP address and port on which a peer listens. */
@@ -63,11 +64,9 @@ export class AddressBook {
     return this.#hosts[peer] ?? ''
   }
 
-  /** Returns whether two peers have the same IP address, or both a loopback address. */
+  /** Returns whether the addresses of two peers show that they run on one machine. */
   isSameHost(a: PeerId, b: PeerId): boolean {
-    const one = this.addressOf(a).ip
-    const other = this.addressOf(b).ip
-    return sameBytes(one, other) || (isLoopback(one) && isLoopback(other))
+    return isSameMachine({ host: this.hostOf(a) }, { host: this.hostOf(b) })
   }
 
   /** Returns the peer's address as `host:port`, for display. */

@@ -141,7 +141,7 @@ export interface Peers extends PeerSampler {
 }
 
 /**
- * A short-lived lease, granted by a majority of the voting members. Two nodes can hold leases at once, but at least one
+ * A short-lived lease, granted by a quorum of the voters. Two nodes can hold leases at once, but at least one
  * of them then knows about the other.
  */
 export interface QuorumLease {
@@ -151,8 +151,8 @@ export interface QuorumLease {
   readonly term: number
   /** True if this node has a lease, and sees all other possible lease holders as live members. */
   readonly knowsAllHolders: boolean
-  /** Returns whether an instance is known to have asked for a lease recently. */
-  hasRequested(instance: number): boolean
+  /** Identifies the cluster that the voters belong to. It is 0 until this node knows one. */
+  readonly cluster: number
 }
 
 /** Another member that has a ring open. */
@@ -224,19 +224,29 @@ export interface ViewRecord {
   readonly ring: string
   readonly promised: Ballot
   readonly accepted: Ballot
-  /** The members of the accepted view. */
-  readonly members: readonly { readonly name: string; readonly instance: number; readonly hasExited: boolean }[]
+  /** The machines of the accepted view's owners. A process without a data directory is a machine of its own. */
+  readonly members: readonly {
+    readonly name: string
+    readonly machine: number
+    readonly hasDisk: boolean
+    readonly hasExited: boolean
+  }[]
 }
 
-/**
- * Stores each ring's {@link ViewRecord} on a majority of the voters. The records travel with lease requests, so only a
- * node that requests a {@link QuorumLease} can use the register.
- */
-export interface ViewRegister {
+/** Stores each ring's {@link ViewRecord} on a majority of the voters. */
+export interface ViewRegister extends Pick<QuorumLease, 'cluster'> {
+  /** The machine of this node. */
+  readonly machine: number
+  /** A new view must have a higher number. */
+  readonly floor: number
+  /** The copies from views with a lower number are lost, because members that are gone may have changed their keys. */
+  readonly lostBelow: number
   /** Starts a write, which merges `record` with the records that a majority of the voters have for the same ring. */
   write(record: ViewRecord): void
   /** Returns the result of the last write, or undefined until a majority has answered it. */
   read(ring: string): ViewRecord | undefined
+  /** Returns whether an operator or a platform has declared a missing machine gone, with its copies from some view. */
+  isGivenUp(machine: number, view: number): boolean
 }
 
 /** A member's location, as set by its `region` and `zone` options. An unset field is the empty string. */

@@ -60,6 +60,10 @@ export interface Host {
   tryLock(folder: string): Promise<Lock | undefined>
   /** @internal Returns whether a folder's lock is held. Unlike `tryLock()`, the call is invisible to other processes. */
   isLocked(folder: string): Promise<boolean>
+  /** @internal Returns whether a folder ends with its container. */
+  isEphemeral(folder: string): Promise<boolean>
+  /** @internal Prints a line for the operator of a node that has no logger. A simulation prints nothing. */
+  notify(message: string): void
 }
 
 /** The exclusive lock on a folder. */

@@ -74,6 +74,8 @@ export interface Lifecycle {
    * its supervisor restarts it.
    */
   onFailure?: ((cause: string) => void) | undefined
+  /** Returns whether the node has a map open that needs a quorum. Without one, the node is then not ready. */
+  needsQuorum?: () => boolean
   /** What the user should do if work does not finish before the shutdown's deadline. */
   timeoutAdvice: string
   logger?: Logger | undefined

@@ -12,7 +12,6 @@ import type {
   MembershipEvent,
   MemberUpdatedEvent,
   Peers,
-  MemberView,
 } from '../core/ports.ts'
 import type { Protocol } from '../core/protocol.ts'
 import type { Host } from '../host/host.ts'
@@ -24,9 +23,11 @@ import type { DrainOptions, Finding } from '../transport/ports.ts'
 import type { BaseNodeEvent } from './api.ts'
 import type { BaseNode } from './base-node.ts'
 import type { ClosingHandles, Drain } from './leave.ts'
+import type { Liveness } from './liveness.ts'
 import type { SerfLayer, SwimLayer } from './membership-layers.ts'
 import type { NodeSettings } from './settings.ts'
 import type { ClusterId } from './startup/cluster-id.ts'
+import type { Seeding } from './startup/seeding.ts'
 import type { StartGate } from './startup/start-gate.ts'
 import type { Trust } from './trust.ts'
 
@@ -305,6 +306,8 @@ export interface PluginMembership {
   peerOf(name: string): PeerId | undefined
   /** Returns a peer's address as `host:port`. */
   addressOf(peer: PeerId): string
+  /** @internal Returns a peer's IP address. */
+  hostOf(peer: PeerId): string
   /**
    * @internal Returns whether two peers are on one host. Only then does a refused connection prove that a process has
    *   exited: between hosts, a firewall that rejects connections looks the same.
@@ -330,13 +333,10 @@ export interface PluginMembership {
    * `bootstrap()`, all but a grace period of the longest wait counts as over.
    */
   seedWaitMs(): number
-  /**
-   * @internal Keeps a connection to a live member, so that the member is declared failed as soon as its process exits.
-   * `onExit` is called just before that.
-   */
-  watchExit(peer: PeerId, onExit: () => void): void
-  /** @internal Adds a listener for the member lists that peers send. Those also list recently failed members. */
-  onMemberList(listener: (members: readonly Pick<MemberView, 'node' | 'peer' | 'meta' | 'state'>[]) => void): void
+  /** @internal Knows which members are silent, and which have exited. */
+  readonly liveness: Liveness
+  /** @internal What the node has learned from its seeds. */
+  readonly seeding: Seeding
   /**
    * @internal Adds a source of seed addresses. A source that announces this node makes the node a seed only if the
    *   option `join` is empty. Call this method during `setup`.

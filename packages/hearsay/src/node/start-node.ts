@@ -41,6 +41,7 @@ import type { StrictSettings } from './identity.ts'
 import { Joiner, type JoinOptions } from './joiner.ts'
 import { Layers, type MountedLayer } from './layers.ts'
 import { type LeaveOptions, type LeaveResult, lifecycleOf } from './leave.ts'
+import { Liveness } from './liveness.ts'
 import { Members } from './members.ts'
 import { formatInstance, instanceIn, withoutTrailer, writeCluster, writeTrailer } from './metadata.ts'
 import { PluginRegistry, type SharedContext } from './plugin-registry.ts'
@@ -461,12 +462,18 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
     )
   }
 
-  #watchExit(peer: PeerId, onExit: () => void): void {
-    const name = this.#directory.nameAt(peer)
-    if (name === undefined || !this.#settings.swim.refusalEvidence || this.isClosed) return
-    this.#transport.exits.watch(peer, {
-      ping: (onAck) => this.#layers.run(() => this.#swim.layer.pingExited(peer, onAck)),
-      onExit: () => this.#layers.run(() => (onExit(), this.#swim.layer.declareExit(name))),
+  #createLiveness(): Liveness {
+    const { network } = this.#host
+    const { exits } = this.#transport
+    return new Liveness({
+      swim: this.#swim,
+      now: () => this.#host.now(),
+      run: (action) => void (this.isClosed || this.#layers.run(action)),
+      watch: (peer, member) => this.#settings.swim.refusalEvidence && !this.isClosed && exits.watch(peer, member),
+      isWatched: (peer) => exits.isConnected(peer),
+      isOnThisMachine: (peer) => network.book.isSameHost(network.self, peer),
+      addressOf: (peer) => network.book.describe(peer),
+      onMemberList: (listener) => void this.#seeds.listListeners.push(listener),
     })
   }
 
@@ -636,14 +643,15 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
         nameOf: (peer) => this.#members.nameOf(peer),
         peerOf: (name) => this.#members.peerOf(name),
         addressOf: (peer) => network.book.describe(peer),
+        hostOf: (peer) => network.book.hostOf(peer),
         isSameHost: (a, b) => network.book.isSameHost(a, b),
         resolve: (host, port) => network.resolve(host, port),
         setFormerMembers: (members) => void (this.#seeds.former = members),
         requireQuorum: () => void (this.#seeds.hasQuorum = true),
         restartWithMajority: () => void (this.#seeds.restartsWithMajority = true),
         seedWaitMs: () => this.#seeds.waitedMs,
-        watchExit: (peer, onExit) => this.#watchExit(peer, onExit),
-        onMemberList: (listener) => void this.#seeds.listListeners.push(listener),
+        liveness: this.#createLiveness(),
+        seeding: this.#seeds,
         addSeeds: (source) => void this.#seeds.sources.push(source),
         setStartGate: (gate) => void (this.#seeds.gate = gate),
         exclude: (name, isExcluded) => this.#layers.run(() => this.#directory.exclude(name, isExcluded)),

@@ -34,7 +34,7 @@ export async function prepareDataDir(path: string, logger: Logger | undefined): 
     if (isNew && !tryLog(logger, 'info', { path: folder }, 'created the data directory'))
       process.stderr.write(`hearsay: created the data directory ${folder}\n`)
     // Check the entries too. Another user may have created one before the directory's permissions were corrected.
-    for (const name of ['', KEY_FILE, 'maps', 'processes']) assertPrivate(join(folder, name))
+    for (const name of ['', KEY_FILE, 'maps', 'processes', 'votes']) assertPrivate(join(folder, name))
     // The flag refuses a symbolic link. A failing disk is reported when the node registers.
     if (readdirSync(folder).length === 0)
       await writeFile(join(folder, '.gitignore'), '*\n', { flag: 'wx', mode: PRIVATE_FILE_MODE }).catch(() => {})

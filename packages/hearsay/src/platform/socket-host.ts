@@ -19,6 +19,7 @@ import { NodeCrypto } from './node-crypto.ts'
 import type { SocketSettings } from './options.ts'
 import { FilteredNetwork, type PacketFilter } from './packet-filter.ts'
 import { SocketNetwork } from './socket-network.ts'
+import { isEphemeral } from './storage/ephemeral.ts'
 import { isLocked, tryLock } from './storage/folder-lock.ts'
 import { LmdbStorage } from './storage/lmdb-storage.ts'
 import { openNewestCopy } from './storage/shared-folder.ts'
@@ -147,6 +148,14 @@ export class SocketHost implements NodeHost {
 
   isLocked(folder: string): Promise<boolean> {
     return isLocked(folder)
+  }
+
+  isEphemeral(folder: string): Promise<boolean> {
+    return isEphemeral(folder)
+  }
+
+  notify(message: string): void {
+    process.stderr.write(`hearsay: ${message}\n`)
   }
 
   seedSource(seed: string, defaultPort: number): SeedSource | undefined {

@@ -1,4 +1,4 @@
-import { errorMessage, HearsayError, parseAddress } from 'hearsay-common'
+import { errorMessage, HearsayError, parseAddress, randomUint48 } from 'hearsay-common'
 import { isDiskFailure } from 'hearsay-common/io'
 import type { Lock } from '../host/host.ts'
 import type { Plugin } from '../node/plugin.ts'
@@ -24,18 +24,51 @@ const TURN = { minMs: 10, maxMs: 80, timeoutMs: 10_000 } as const
 const JOIN_ADVICE =
   'give all processes the same key and label, and different names; in containers, set bind to 0.0.0.0 (HEARSAY_BIND=0.0.0.0), and connect them to one network'
 
-/**
- * Ties the option `dataDir` to one cluster. `open()` resolves when the node has joined its cluster, and may use the
- * data. It rejects with `ERR_FOREIGN_CLUSTER` or `ERR_CLOSED`. Without a data directory, it resolves at once.
- *
- * `group()` returns an id that the running processes of the directory share, or an empty string.
- */
-export const dataDirectory: Plugin<{ open(): Promise<void>; group(): string }> = {
+/** What makes a data directory the same machine after every restart. */
+export interface DirectoryIdentity {
+  readonly id: number
+  /** The wall-clock time at which a process first registered in the directory, in milliseconds. */
+  readonly createdAt: number
+  /** Whether the directory ends with its container. */
+  readonly isEphemeral: boolean
+}
+
+/** A node's data directory, and the processes that share it. */
+export interface DataDirectory {
+  /**
+   * Resolves when the node has joined its cluster, and may use the data. Without a data directory, it resolves at once.
+   * @throws {HearsayError} `ERR_FOREIGN_CLUSTER` or `ERR_CLOSED`.
+   */
+  open(): Promise<void>
+  /** Returns an id that the running processes of the directory share, or an empty string. */
+  group(): string
+  /** Returns the number that this process alone has in the directory, or undefined if it has not registered. */
+  slot(): number | undefined
+  /** Resolves once this process has tried to register. The result is undefined if the directory has no identity. */
+  identity(): Promise<DirectoryIdentity | undefined>
+  /** Returns whether the directory has been removed or replaced since this process read its identity. */
+  isRemoved(): boolean
+  /** Returns the instances of the registered processes that are running, or undefined if this one is not among them. */
+  running(): Promise<ReadonlySet<number> | undefined>
+}
+
+/** Ties the option `dataDir` to one cluster. */
+export const dataDirectory: Plugin<DataDirectory> = {
   name: 'data-directory',
   isInternal: true,
   setup(context) {
     const { host, node, settings, clusterId } = context
-    if (settings.dataDir === undefined) return { open: () => Promise.resolve(), group: () => '' }
+    if (settings.dataDir === undefined) {
+      const none = (): Promise<undefined> => Promise.resolve(undefined)
+      return {
+        open: none,
+        group: () => '',
+        slot: () => undefined,
+        identity: none,
+        isRemoved: () => false,
+        running: none,
+      }
+    }
     const folder = host.files.resolve(settings.dataDir)
     const registry = new ProcessRegistry(context, folder)
     let stamping: ReturnType<typeof stampFolder> | undefined
@@ -64,8 +97,32 @@ export const dataDirectory: Plugin<{ open(): Promise<void>; group(): string }> =
       await (await stamping)?.()
       await registry.close()
     })
-    return { open: () => admitted, group: () => registry.group }
+    let machine: Omit<DirectoryIdentity, 'isEphemeral'> | undefined
+    return {
+      open: () => admitted,
+      group: () => registry.group,
+      slot: () => (registry.isRegistered ? registry.slot : undefined),
+      async identity() {
+        await registry.tried
+        machine ??= readMachine(context, folder)
+        return machine && { ...machine, isEphemeral: await host.isEphemeral(folder) }
+      },
+      isRemoved() {
+        try {
+          return readMachine(context, folder)?.id !== machine?.id
+        } catch {
+          return false // the disk is failing
+        }
+      },
+      running: () => registry.running(),
+    }
   },
+}
+
+/** Reads the file `machine`. Returns undefined if it is missing or damaged. */
+function readMachine({ host }: Context, folder: string): Omit<DirectoryIdentity, 'isEphemeral'> | undefined {
+  const { id, createdAt } = Object(readJson(host.files, `${folder}/machine`, undefined)) as DirectoryIdentity
+  return [id, createdAt].every((number) => Number.isSafeInteger(number) && number >= 0) ? { id, createdAt } : undefined
 }
 
 /** The contents of an address file. */
@@ -87,6 +144,10 @@ class ProcessRegistry implements StartGate {
   finding: Finding | undefined
   slot = 0
   group = ''
+  isRegistered = false
+  /** Resolves when this process has registered, or has found the disk full. */
+  readonly tried: Promise<void>
+  #onTried = (): void => {}
   readonly #context: Context
   readonly #dataDir: string
   readonly #folder: string
@@ -97,6 +158,7 @@ class ProcessRegistry implements StartGate {
     this.#context = context
     this.#dataDir = dataDir
     this.#folder = `${dataDir}/processes`
+    this.tried = new Promise((resolve) => (this.#onTried = resolve))
   }
 
   async pass(): Promise<{ readonly isAddressNew: boolean }> {
@@ -106,6 +168,7 @@ class ProcessRegistry implements StartGate {
     // members.
     const isAddressNew = settings.isKeyPrivate === true || !readStamp(this.#context, this.#dataDir)?.hasMembers
     await use(diskMonitor()).attempt('the data directory', this.#folder, () => this.#enter())
+    this.#onTried()
     // A process without seeds uses the other registered processes as its seeds. Otherwise it would start a cluster
     // while one of them is still waiting for its own seeds.
     const find = async () => {
@@ -114,6 +177,13 @@ class ProcessRegistry implements StartGate {
     }
     if (settings.join.length === 0 && node.members().length > 1) membership.addSeeds({ text: this.#dataDir, find })
     return { isAddressNew }
+  }
+
+  async running(): Promise<Set<number> | undefined> {
+    const { host, node } = this.#context
+    const own = readJson(host.files, `${this.#folder}/${this.slot}.address`, {}) as Partial<Registration>
+    if (own.instance !== node.instance) return undefined
+    return new Set([node, ...(await this.#others())].map(({ instance }) => Number.parseInt(instance, 16)))
   }
 
   async close(): Promise<void> {
@@ -187,12 +257,17 @@ class ProcessRegistry implements StartGate {
       while ((this.#lock ??= await host.tryLock(`${this.#folder}/${this.slot}`)) === undefined) this.slot++
       const writer = { files: host.files, port: this.slot }
       const version = `${this.#dataDir}/version`
-      if (host.files.statSync(version) === undefined) await writeSecretJson(writer, version, VERSION)
+      const machine = { id: randomUint48(() => host.random()), createdAt: Math.max(0, Math.floor(host.wallClock())) }
+      await Promise.all([
+        host.files.statSync(version) ?? writeSecretJson(writer, version, VERSION),
+        readMachine(this.#context, this.#dataDir) ?? writeSecretJson(writer, `${this.#dataDir}/machine`, machine),
+      ])
       await writeSecretJson(writer, `${this.#folder}/${this.slot}.address`, {
         address: node.address,
         instance: node.instance,
         group: this.group,
       })
+      this.isRegistered = true
       return true
     } finally {
       await turn.close()

@@ -56,13 +56,11 @@ export class DrainState {
    * when this node leaves.
    */
   async checkExits(): Promise<void> {
-    const { node, membership, run } = this.#context
+    const { node, membership } = this.#context
     const failed = node.members().filter(({ status }) => status === 'failed')
     if (failed.length === 0 || node.isClosed) return
-    for (const { name } of failed.slice(0, EXIT_CHECK.max)) {
-      const member = { node: name, peer: membership.peerOf(name) as PeerId }
-      run(() => membership.swim.layer.checkExit(member, () => this.exited.add(name)))
-    }
+    for (const { name } of failed.slice(0, EXIT_CHECK.max))
+      membership.liveness.probe({ name, peer: membership.peerOf(name) as PeerId }, () => this.exited.add(name))
     const limits = { signal: this.#signal, timeoutMs: EXIT_CHECK.timeoutMs }
     await this.#waiters.wait(() => node.isClosed || this.exited.size >= failed.length, limits).catch(() => {})
   }

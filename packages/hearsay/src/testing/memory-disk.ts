@@ -32,6 +32,8 @@ export interface DiskMount extends Pick<Host, 'files' | 'openStorage'> {
  * console.log((await files.stat('/data/model.bin'))?.size)
  */
 export class MemoryDisk {
+  /** Whether the disk stands for a container's own file system, which ends with the container. Default: `false`. */
+  isEphemeral = false
   readonly #volume: Volume
   readonly #mounts = new Set<Mount>()
 

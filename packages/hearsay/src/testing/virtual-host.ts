@@ -234,6 +234,12 @@ export class VirtualHost implements NodeHost, Network, TcpProcess {
     return this.#mount.isLocked(folder)
   }
 
+  isEphemeral(): Promise<boolean> {
+    return Promise.resolve(this.machine.disk.isEphemeral)
+  }
+
+  notify(): void {}
+
   start(target: TimerTarget): void {
     this.#target = target
     this.#onError = (error) => target.onError(error)

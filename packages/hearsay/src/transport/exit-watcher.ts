@@ -25,7 +25,8 @@ const CHECK = { rounds: 3, pings: 5, minMs: 15 } as const
 export interface Watched {
   /** Sends the member a ping by datagram. */
   ping(onAck: () => void): void
-  onExit(): void
+  /** @param isProven - Whether the first sign was this node's own closed connection, and not another member's verdict. */
+  onExit(isProven: boolean): void
 }
 
 class Watch {
@@ -34,6 +35,8 @@ class Watch {
   dial: Socket | undefined
   openedAt = 0
   quickCloses = 0
+  /** When a connection was last closed without a word. */
+  cutAt = Number.NEGATIVE_INFINITY
   cancelDial: (() => void) | undefined
   cancelCheck: (() => void) | undefined
   readonly peer: PeerId
@@ -163,6 +166,7 @@ export class ExitWatcher {
   /** An exiting process can still accept a connection just after it has closed one, so a few quick closes are normal. */
   #onClosed(watch: Watch): void {
     watch.socket = undefined
+    watch.cutAt = this.#context.host.now()
     watch.quickCloses = this.#context.host.now() - watch.openedAt < RETRY_MS ? watch.quickCloses + 1 : 0
     if (watch.quickCloses > MAX_QUICK_CLOSES) this.#dialLater(watch, RETRY_MS)
     else this.#dial(watch, true)
@@ -176,7 +180,7 @@ export class ExitWatcher {
     const end = (): void => void (isOver = true)
     const step = (left: number): void => {
       if (isOver) return
-      if (left === 0) return watch.member.onExit()
+      if (left === 0) return watch.member.onExit(host.now() - watch.cutAt < RETRY_MS)
       for (let i = 0; i < CHECK.pings; i++) watch.member.ping(end)
       host.schedule(waitMs, () => step(left - 1))
     }

@@ -150,8 +150,7 @@ export class ServingGuard {
     const { host, port } = parseAddress(address)
     const { membership } = this.#context
     const check = ([peer]: readonly PeerId[]): void => {
-      if (peer === undefined || this.#context.node.isClosed) return
-      this.#context.run(() => membership.swim.layer.checkExit({ node, peer }, () => this.#exited.set(witness, true)))
+      if (peer !== undefined) membership.liveness.probe({ name: node, peer }, () => this.#exited.set(witness, true))
     }
     if (parseIp(host) !== undefined) membership.resolve(host, port).then(check, () => {}) // it stays silent
     return false

@@ -63,7 +63,7 @@ export class FormerVoters {
     const { host, port } = parseAddress(address)
     const [peer] = await membership.resolve(host, port)
     if (peer === undefined || !membership.isSameHost(membership.self, peer)) return
-    this.#context.run(() => membership.swim.layer.checkExit({ node: name, peer }, () => this.#refused.add(address)))
+    membership.liveness.probe({ name, peer }, () => this.#refused.add(address))
   }
 
   /** Empty if both the name and the address change with a restart, because no returning voter would be recognized. */

@@ -1,5 +1,4 @@
 import type { PeerId } from '../../core/env.ts'
-import type { QuorumLease, ViewRegister } from '../../core/ports.ts'
 import type { Drain } from '../../node/leave.ts'
 import type { PluginContext, ProtocolPeers } from '../../node/plugin.ts'
 import type { RepairProgress } from './protocol/messages.ts'
@@ -9,6 +8,7 @@ import { PARTITION_PROTOCOL } from './protocol/protocol.ts'
 import type { Finding } from '../../transport/ports.ts'
 import { watchIncompatible } from '../../plugin-api/context.ts'
 import type { Identity } from '../../plugin-api/snapshot-records.ts'
+import { quorum, type Voting } from '../quorum/index.ts'
 import { FormerVoters } from './former-voters.ts'
 import type { BrokenLink, PartitionEvent, PartitionView } from './partition-api.ts'
 
@@ -44,8 +44,7 @@ export class Partition {
   readonly #context: PluginContext<PartitionEvent>
   readonly #guard: PartitionGuard
   readonly #repairs: DataRepair[] = []
-  readonly #leaseListeners: (() => void)[] = []
-  readonly #voteListeners: (() => void)[] = []
+  readonly #voting: Voting
   readonly #peers: ProtocolPeers
   readonly #former: FormerVoters
   /** From when on this node stops expecting that the other nodes start together with it. */
@@ -61,17 +60,14 @@ export class Partition {
     const progress = (): RepairProgress => totalProgress(this.#repairs)
     const { host, membership, node } = context
     membership.requireQuorum()
-    const { pauseToleranceMs, suspicionMult, probeIntervalMs } = context.settings.swim
-    const isRaised = pauseToleranceMs > suspicionMult * probeIntervalMs // by default, a fast failover matters more
+    this.#voting = context.use(quorum).quorum
+    this.#voting.offerAsWitness()
     const mounted = context.mount(
       PARTITION_PROTOCOL,
       (env, peers) =>
         new PartitionGuard(env, peers, settings, progress, membership.addresses, {
           instance: Number.parseInt(node.instance, 16),
           isStrict: context.trust !== undefined,
-          pauseToleranceMs: isRaised ? pauseToleranceMs : 0,
-          elapsed: () => host.elapsed(),
-          wallClock: () => host.wallClock(),
           isSameHost: (a, b) => membership.isSameHost(a, b),
           liveInstances: () =>
             new Set(
@@ -80,15 +76,7 @@ export class Partition {
         }),
     )
     mounted.on('input-rejected', ({ code }) => context.countDrop(code))
-    mounted.on('member-gone', ({ member: { node: name, state } }) => {
-      const instance = Number.parseInt(node.member(name)?.instance ?? '', 16)
-      if (state === 'left') this.#guard.views.markExited((other) => other === instance)
-    })
-    mounted.on('lease', () => this.#leaseListeners.forEach((listener) => listener()))
-    mounted.on('vote', () => {
-      this.#isReady ||= this.#guard.hasVote
-      this.#voteListeners.forEach((listener) => listener())
-    })
+    mounted.on('vote', () => (this.#isReady ||= this.#guard.hasVote))
     this.#guard = mounted.layer
     this.#peers = mounted.peers
     void context.joined.then(() => (this.#aloneAt = host.now() + START_SPREAD * options.settleMs))
@@ -103,14 +91,9 @@ export class Partition {
     }
     void context.joined.then(watchFormer)
     watchIncompatible(context, mounted.peers, () => void context.joined.then(update))
-    const swim = membership.swim.layer
     mounted.on('voter-missing', ({ instanceId, peer }) =>
-      context.run(() => swim.checkExit({ node: this.#nameOf(peer), peer }, () => this.#guard.onRefused(instanceId))),
+      membership.liveness.probe({ name: this.#nameOf(peer), peer }, () => this.#guard.onRefused(instanceId)),
     )
-    mounted.on('holder-silent', ({ instance }) => {
-      const peer = mounted.peers.neighbors.find((other) => mounted.peers.instanceOf(other) === instance)
-      if (peer !== undefined) context.run(() => swim.suspectIfExited(peer))
-    })
     const startedAt = host.now()
     let grownAt = Number.POSITIVE_INFINITY
     mounted.on('voters', () => {
@@ -199,7 +182,8 @@ export class Partition {
 
   /**
    * Declares that the unreachable members are permanently gone, so that the reachable members form the whole cluster. It
-   * also starts a cluster that has fewer than `expected` nodes, or that waits for the voters in its snapshots.
+   * also starts a cluster that has fewer than `expected` nodes, or that waits for the voters in its snapshots. If
+   * this node's maps, singletons or rings have no quorum, it also calls `node.quorum.takeOver()`.
    *
    * In strict mode, call it on every reachable node. Outside strict mode, call it on only one node. In either mode, if
    * the unreachable members are still running, there can be two majorities (split brain) until the partition heals.
@@ -209,6 +193,8 @@ export class Partition {
    */
   forgetMissing(): void {
     this.#context.run(() => this.#guard.removeMissing())
+    // A failure leaves the finding `ERR_NO_QUORUM` in place.
+    if (this.#voting.mayTakeOver && !this.#voting.hasQuorum) this.#voting.takeOver().catch(() => {})
   }
 
   /**
@@ -219,33 +205,9 @@ export class Partition {
     this.#repairs.push(repair)
   }
 
-  /** @internal Returns this node's quorum lease, and calls `listener` when the lease changes. */
-  watchLease(listener: () => void): QuorumLease {
-    this.#leaseListeners.push(listener)
-    return this.#guard.lease
-  }
-
-  /**
-   * @internal The voters' records of each sharded map's view (its agreed list of members). The listeners of
-   *   {@link watchLease} are called when the write of a record completes.
-   */
-  get views(): ViewRegister {
-    return this.#guard.views
-  }
-
   /** @internal Treats a member as if it were behind a partition, or stops doing so. */
   setReachable(peer: PeerId, isReachable: boolean): void {
     this.#context.run(() => this.#guard.setReachable(peer, isReachable))
-  }
-
-  /** @internal Calls `listener` when {@link hasVote} changes. */
-  watchVote(listener: () => void): void {
-    this.#voteListeners.push(listener)
-  }
-
-  /** @internal Starts requesting the quorum lease, or releases it. */
-  setLeaseWanted(isWanted: boolean): void {
-    this.#context.run(() => this.#guard.setLeaseWanted(isWanted))
   }
 
   /**

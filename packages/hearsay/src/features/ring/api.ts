@@ -1,10 +1,11 @@
 import type { Member } from '../../node/api.ts'
 import type { CodecOption, Decoded } from '../../plugin-api/codec.ts'
 import type { Handle, HandleEvents } from '../../plugin-api/handle.ts'
+import type { QuorumApi } from '../quorum/index.ts'
 import type { RequestContext, RequestOptions } from '../rpc/index.ts'
 
 /** The method that the ring plugin adds to a node. */
-export interface RingApi {
+export interface RingApi extends QuorumApi {
   /** Joins a ring that uses one format for requests, responses and state: either strings or bytes. */
   ring<C extends 'text' | 'bytes'>(
     name: string,
@@ -66,8 +67,8 @@ export interface RingOptions<Request = unknown, Response = unknown, State = unkn
   readonly tags?: Readonly<Record<string, string>> | undefined
   /**
    * Makes ownership exclusive: no two members serve a key at the same time, even during a partition. This node serves
-   * keys only while it holds a lease from a majority of the voters. Set this option on every member of the ring. Each
-   * node also needs the `partition` option. Default: `false`.
+   * keys only while it holds a lease from a quorum of the voters. Give every member the same value. Default: `true` for a
+   * ring with `state` and without `merge`, and otherwise `false`.
    */
   readonly requireQuorum?: boolean | undefined
   /**

@@ -4,8 +4,8 @@ import { DEFAULT_LEAVE_TIMEOUT_MS, type LeaveOptions, type UnconfirmedState } fr
 import { type Context, nameOf } from '../../plugin-api/context.ts'
 import { Handle, type HandleEvents } from '../../plugin-api/handle.ts'
 import type { Finding } from '../../transport/ports.ts'
+import type { Need } from '../quorum/index.ts'
 import type { RingStats } from './api.ts'
-import { NO_MAJORITY } from './client.ts'
 import type { BaseContext } from './context.ts'
 
 /** How long a leaving member waits for its peers to learn that it no longer serves requests. */
@@ -32,6 +32,8 @@ export abstract class BaseRing<
   protected phase: 'open' | 'draining' | 'closing' | 'stopped' = 'open'
   /** Whether this node has ever had a quorum. */
   #hadQuorum = false
+  /** Whether this node has ever been meant to own keys. It then keeps its lease until the ring stops. */
+  #isOwner = false
 
   constructor(plugin: Context, context: C, signal?: AbortSignal) {
     super(plugin, context.settings.kind, context.settings.name, signal)
@@ -73,9 +75,9 @@ export abstract class BaseRing<
     return this.#hadQuorum && this.#lacksMajority()
   }
 
-  /** Whether this node needs a lease: `requireQuorum` is set, and the node has a weight above 0 or has work running. */
-  get needsLease(): boolean {
-    return this.requiresQuorum && (this.context.ownership.self.weight > 0 || this.isBusy)
+  /** What the ring needs from the voters. */
+  get need(): Need {
+    return this.requiresQuorum ? (this.#isOwner ? 'lease' : 'quorum') : 'none'
   }
 
   /** Announces this node's weight, or 0 if it must own no keys. */
@@ -84,6 +86,8 @@ export abstract class BaseRing<
     const hasTags = Object.entries(settings.tags).every(([tag, value]) => node.tags[tag] === value)
     const isEligible = mayOwnKeys && hasTags && hasQuorum() && describeIncompatible() === undefined
     this.#hadQuorum ||= hasQuorum()
+    this.#isOwner ||= hasTags && this.weight > 0
+    this.context.updateLease()
     if (!this.isStopped) run(() => ownership.setWeight(isEligible && this.phase === 'open' ? this.weight : 0))
     this.onProgress() // the quorum may have changed
   }
@@ -98,7 +102,6 @@ export abstract class BaseRing<
 
   /** Resumes any work that was waiting for an ownership change. */
   onProgress(): void {
-    this.context.updateLease()
     this.waiters.notify()
   }
 
@@ -156,7 +159,7 @@ export abstract class BaseRing<
       const problem = shards === 0 ? 'has not confirmed a change' : `has not handed over ${shards} shard(s)`
       return `${nameOf(this.plugin, peer)} ${problem}`
     })
-    if (this.#lacksMajority()) waits.push(NO_MAJORITY)
+    if (this.#lacksMajority()) waits.push(this.context.describeNoQuorum())
     else if (!hasVote()) waits.push('this node has no vote yet')
     else if (ownership.isReady && !this.hasKeys) waits.push('the members are still moving keys')
     return (
@@ -180,8 +183,8 @@ export abstract class BaseRing<
       findings.push({ code: 'ERR_HANDOFF_TIMEOUT', message: `${settings.subject}: ${message}`, advice })
     }
     if (ownership.unleased.length > 0) {
-      const message = `${settings.subject} has requireQuorum, but not on ${listNames(ownership.unleased)}, so a partition can give a key two owners`
-      findings.push({ code: 'ERR_BAD_OPTION', message, advice: 'set requireQuorum on every member' })
+      const message = `${settings.subject} requires a quorum, but not on ${listNames(ownership.unleased)}, so a partition can give a key two owners`
+      findings.push({ code: 'ERR_BAD_OPTION', message, advice: 'give every member the same value of requireQuorum' })
     }
     return findings
   }

@@ -11,8 +11,6 @@ import { checkKey, decode, encode, METHODS, REPLIES, writerFor } from './wire.ts
 
 /** The default timeout for every wait. `node.request()` has the same default. */
 export const DEFAULT_TIMEOUT_MS = 30_000
-/** The message that explains why a ring with `requireQuorum` is waiting. */
-export const NO_MAJORITY = 'this node does not reach a majority of the voters'
 /** Explains why a request has failed on a node that is still starting. */
 export const NOT_JOINED = 'was not sent, because this node has not joined its cluster: see node.findings()'
 /** Traces the operations of a caller. */
@@ -114,11 +112,12 @@ export class RingClient {
     let obstacle = 'the members of the ring are not known yet'
     for (let backoffMs = MIN_BACKOFF_MS; host.now() < deadline; backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS)) {
       const { placement } = ownership
+      if (this.#ring.isRefusing()) throw refusal(emptyRing(this.#ring))
       let member = placement.owner(shardOf(key))?.name
-      if (member === undefined && ownership.isReady) throw refusal(emptyRing(this.#ring))
+      if (member === undefined && ownership.isReady && this.#ring.hasQuorum()) throw refusal(emptyRing(this.#ring))
       for (const tried: string[] = []; member !== undefined && member !== '' && !tried.includes(member); ) {
         if (this.#isCutOff()) {
-          obstacle = NO_MAJORITY
+          obstacle = this.#ring.describeNoQuorum()
           break
         }
         tried.push(member)
@@ -172,12 +171,10 @@ export class RingClient {
 }
 
 /** Returns the error for a ring without owners. */
-export function emptyRing({ settings, hasQuorum, describeIncompatible }: BaseContext): HearsayError {
-  const advice = hasQuorum()
-    ? 'join a member that has opened it with a weight above 0 and matching tags, and await ready()'
-    : 'this node has no quorum; await ready(), and see node.findings() if that times out'
-  return new HearsayError(
-    'ERR_EMPTY_RING',
-    `no member owns keys in ${settings.subject}: ${describeIncompatible() ?? advice}`,
-  )
+export function emptyRing({ settings, hasQuorum, describeNoQuorum, describeIncompatible }: BaseContext): HearsayError {
+  const advice = 'join a member that has opened it with a weight above 0 and matching tags, and await ready()'
+  const message = hasQuorum()
+    ? `no member owns keys in ${settings.subject}: ${describeIncompatible() ?? advice}`
+    : `${settings.subject} is unavailable: ${describeIncompatible() ?? describeNoQuorum()}`
+  return new HearsayError('ERR_EMPTY_RING', message)
 }

@@ -22,8 +22,12 @@ export interface BaseContext {
   readonly isNodeBusy: () => boolean
   /** Returns false if the ring requires a quorum that this node does not have. */
   readonly hasQuorum: () => boolean
-  /** Returns false if the ring requires a quorum, and this node is not a voter yet. */
+  /** Returns false if the ring requires a quorum, and this node's machine is about to become a voter. */
   readonly hasVote: () => boolean
+  /** Says why this node has no quorum, and what to do. */
+  readonly describeNoQuorum: () => string
+  /** Returns whether the ring requires a quorum that this node has lacked for a while. Calls then fail at once. */
+  readonly isRefusing: () => boolean
   /** Describes the live members that keep this node from owning keys. Returns undefined if there are none. */
   readonly describeIncompatible: () => string | undefined
   /**

@@ -10,7 +10,7 @@ import { METHODS, REPLIES, reply } from './wire.ts'
 
 export type * from './api.ts'
 export { BaseRing, listNames } from './base-ring.ts'
-export { DEFAULT_TIMEOUT_MS, emptyRing, NO_MAJORITY, NOT_JOINED, REQUESTS } from './client.ts'
+export { DEFAULT_TIMEOUT_MS, emptyRing, NOT_JOINED, REQUESTS } from './client.ts'
 export type { BaseContext } from './context.ts'
 export type { RingDescription } from './describe.ts'
 export { OpenRing } from './open-ring.ts'
@@ -104,7 +104,7 @@ export function ring(...none: []): Plugin<RingApi, never, { readonly rings: read
           })
           return openedWith(open, options) as never
         },
-      }
+      } satisfies Omit<RingApi, 'quorum'> as unknown as RingApi
     },
   }
 }

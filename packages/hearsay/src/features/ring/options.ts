@@ -79,7 +79,7 @@ export function baseSettings(
   name: string,
   options: Pick<RingOptions, 'weight' | 'tags' | 'requireQuorum' | 'handoffTimeoutMs'>,
 ): BaseSettings {
-  const { weight = 1, tags = {}, requireQuorum = false, handoffTimeoutMs = 10_000 } = options
+  const { weight = 1, tags = {}, requireQuorum = true, handoffTimeoutMs = 10_000 } = options
   return { kind, name, subject: subjectOf(kind, name), weight, tags: { ...tags }, requireQuorum, handoffTimeoutMs }
 }
 
@@ -108,6 +108,7 @@ export function ringSettings(node: BaseNode, name: string, options: RingOptions)
   const isAsync = Object.prototype.toString.call(handle) === '[object AsyncFunction]'
   return {
     ...baseSettings('ring', name, options),
+    requireQuorum: options.requireQuorum ?? (state !== undefined && merge === undefined),
     handle: handle && bindContext(withChain(traced(node, name, handle), isAsync)),
     state: state && bindState(state),
     merge: merge && bindContext(merge),

@@ -1,10 +1,12 @@
-import { badOption, HearsayError } from 'hearsay-common'
+import { HearsayError } from 'hearsay-common'
 import { forkSignal } from 'hearsay-common/io'
+import type { PeerId } from '../../core/env.ts'
 import type { Drain } from '../../node/leave.ts'
 import type { MountedProtocol, Plugin } from '../../node/plugin.ts'
 import { nameOf, watchIncompatible } from '../../plugin-api/context.ts'
 import { encodeStructured } from '../../plugin-api/structured-codec.ts'
 import { partition } from '../partition/index.ts'
+import { quorum } from '../quorum/index.ts'
 import { rpc } from '../rpc/index.ts'
 import { type BaseRing, listNames } from './base-ring.ts'
 import type { BaseContext } from './context.ts'
@@ -28,12 +30,17 @@ export const ringRegistry: Plugin<RingRegistry> = {
   setup(context) {
     const { node, host } = context
     const calls = context.use(rpc())
-    const quorum = context.use(partition()).partition
+    const guard = context.use(partition()).partition
+    const voting = context.use(quorum).quorum
+    const setReachable = (peer: PeerId, isReachable: boolean): void => {
+      guard?.setReachable(peer, isReachable)
+      voting.setReachable(peer, isReachable)
+    }
     const maxPauseMs = (): number => context.membership.swim.layer.fatalPauseMs
     const rings = new Map<string, BaseRing>()
     const all = (): BaseRing[] => [...rings.values()]
     const mounted = context.mount(RING_PROTOCOL, (env, peers) =>
-      Object.assign(new RingLayer(env, peers, node.name, maxPauseMs, quorum?.setReachable.bind(quorum)), {
+      Object.assign(new RingLayer(env, peers, node.name, maxPauseMs, setReachable), {
         checkInvariants: () => rings.forEach((open) => open.checkInvariants()),
       }),
     )
@@ -73,15 +80,19 @@ export const ringRegistry: Plugin<RingRegistry> = {
       open.counters.handoffTimeouts++
       open.warn('ERR_HANDOFF_TIMEOUT', `${problem} within ${open.settings.handoffTimeoutMs} ms`)
     })
-    const lease = quorum?.watchLease(() => rings.forEach((open) => open.onLease()))
     const updateLease = (): void => {
-      if (!isAbandoned) quorum?.setLeaseWanted(all().some((open) => open.needsLease))
+      const needs = all().map(({ need }) => need)
+      if (!isAbandoned) voting.setNeed(needs.includes('lease') ? 'lease' : needs.includes('quorum') ? 'quorum' : 'none')
     }
     const updateWeights = (): void => rings.forEach((open) => open.updateWeight())
-    quorum?.watchVote(updateWeights)
+    voting.onChange(() => {
+      for (const open of all().filter(({ requiresQuorum }) => requiresQuorum)) {
+        open.onLease()
+        open.updateWeight()
+      }
+    })
     context.membership.swim.on('member-updated', ({ member }) => member.node === node.name && updateWeights())
     watchIncompatible(context, mounted.peers, updateWeights)
-    context.onEvent(({ type }) => (type as string) === 'partition' && updateWeights())
 
     // `node.leave()` runs the `leave` hooks first, and then the `drain` hooks. The handoff starts in the first phase,
     // because stores still accept writes then. The second phase waits for the handoff to finish.
@@ -90,10 +101,14 @@ export const ringRegistry: Plugin<RingRegistry> = {
       const handovers = all().map((open) => open.handOver({ signal: forkSignal(signal) }))
       return handovers.length === 0 ? undefined : Promise.all(handovers).then(() => undefined)
     })
-    context.hook('drain', async (drain) => void (await Promise.all(all().map((open) => finish(open, drain)))))
+    context.hook('drain', async (drain) => {
+      await Promise.all(all().map((open) => finish(open, drain)))
+      await voting.depart(drain.signal, isNodeBusy())
+    })
     context.hook('closing', () => {
       isAbandoned = isNodeBusy()
       for (const open of rings.values()) open.stop()
+      voting.retire(isAbandoned)
     })
     context.diagnose(() => all().flatMap((open) => open.findings()))
     context.stats(() => ({ rings: all().map((open) => open.stats()) }))
@@ -104,9 +119,7 @@ export const ringRegistry: Plugin<RingRegistry> = {
       open(name, settings, create) {
         const { kind, subject, requireQuorum, handoffTimeoutMs } = settings
         if (isLeaving) throw new HearsayError('ERR_CLOSED', `cannot open a ${kind}, because the node is leaving`)
-        if (requireQuorum && quorum === undefined)
-          throw badOption('requireQuorum needs the node option "partition", such as { expected: 3 }')
-        const ownership = run(() => mounted.layer.open(name, 0, handoffTimeoutMs, requireQuorum ? lease : undefined))
+        const ownership = run(() => mounted.layer.open(name, 0, handoffTimeoutMs, requireQuorum ? voting : undefined))
         const open = create({
           node,
           settings,
@@ -123,8 +136,10 @@ export const ringRegistry: Plugin<RingRegistry> = {
           },
           call: calls.request.bind(calls),
           isNodeBusy,
-          hasQuorum: () => !requireQuorum || quorum?.view.quorumStatus === 'majority',
-          hasVote: () => !requireQuorum || quorum?.hasVote === true,
+          hasQuorum: () => !requireQuorum || voting.hasQuorum,
+          hasVote: () => !requireQuorum || voting.hasVote,
+          isRefusing: () => requireQuorum && voting.isCutOff,
+          describeNoQuorum: () => `${voting.problem.message}; ${voting.problem.advice}`,
           describeIncompatible,
           run,
           warn: (code, message) => context.warn({ code, message: `${subject}: ${message}`, subject }),

@@ -1,10 +1,11 @@
 import type { CodecOption, Decoded } from '../../plugin-api/codec.ts'
 import type { Handle, HandleEvents } from '../../plugin-api/handle.ts'
+import type { QuorumApi } from '../quorum/index.ts'
 import type { RingOptions } from '../ring/index.ts'
 import type { RequestOptions } from '../rpc/index.ts'
 
 /** The method that the `shardedMap` plugin adds to a node. */
-export interface ShardedMapApi {
+export interface ShardedMapApi extends QuorumApi {
   /** Opens a sharded map of strings or of bytes. */
   shardedMap<C extends 'text' | 'bytes'>(
     name: string,
@@ -26,8 +27,14 @@ export interface ShardedMapApi {
   shardedMap<T = unknown>(name: string, options?: ShardedMapOptions<T>): ShardedMap<T>
 }
 
-/** Options for `node.shardedMap()`. `weight`, `tags` and `requireQuorum` mean the same as for a ring. */
-export interface ShardedMapOptions<T = unknown> extends Pick<RingOptions, 'weight' | 'tags' | 'requireQuorum'> {
+/** Options for `node.shardedMap()`. `weight` and `tags` mean the same as for a ring. */
+export interface ShardedMapOptions<T = unknown> extends Pick<RingOptions, 'weight' | 'tags'> {
+  /**
+   * Whether only the side of a partition that has a quorum serves the map. With `false`, each side serves, reads can be
+   * old, and conflicting writes are lost when the sides merge. That suits a cache. Give every member the same value.
+   * Default: `true`.
+   */
+  readonly requireQuorum?: boolean | undefined
   /** The codec of the values. Default: `'structured'`. */
   readonly codec?: CodecOption<T> | undefined
   /**
@@ -56,7 +63,7 @@ export interface ShardedMapOptions<T = unknown> extends Pick<RingOptions, 'weigh
  * owner, and resolves once the backups have it. If the owner fails, the operation is sent to the next one, and takes
  * effect once (Lee et al., "Implementing Linearizability at Large Scale and Low Latency", 2015). The keys are in
  * memory. With the node's option `dataDir`, each holder also stores a write before it acknowledges it, so the keys
- * survive any stop of all members. A map with `requireQuorum` is never stored.
+ * survive any stop of all members. A member without a quorum fails its operations with `ERR_EMPTY_RING`.
  *
  * Any member that has a key reads it locally. One member's operations on one key take effect in the order of the calls.
  *
@@ -145,8 +152,8 @@ export interface ShardedMapEntry<T = unknown> {
 /** The events of a sharded map. */
 export interface ShardedMapEvents extends HandleEvents {
   /**
-   * Emitted when some keys have become empty, because all members that had copies of them are gone. Without
-   * `requireQuorum`, they count as gone after 30 seconds of silence, so they may just be on the other side of a
+   * Emitted when some keys have become empty, because all members that had copies of them are gone. With
+   * `requireQuorum: false`, they count as gone after 30 seconds of silence, so they may just be on the other side of a
    * partition. The keys then return when the partition heals.
    */
   loss: [loss: { readonly members: readonly string[] }]

@@ -1,7 +1,7 @@
 import { copyString, HearsayError, randomUint48, Slab } from 'hearsay-common'
 import { Waiters, type WaitOptions } from 'hearsay-common/io'
 import { packTraceContext, type TraceContext } from '../../core/trace-context.ts'
-import { DEFAULT_TIMEOUT_MS, emptyRing, NO_MAJORITY, NOT_JOINED, REQUESTS } from '../ring/index.ts'
+import { DEFAULT_TIMEOUT_MS, emptyRing, NOT_JOINED, REQUESTS } from '../ring/index.ts'
 import type { RequestOptions } from '../rpc/index.ts'
 import type { Attempt, Connections, Ticket } from './connections.ts'
 import type { Holder } from './holder.ts'
@@ -36,7 +36,7 @@ export const MOVING_MS = 1000
 const ORDER_MS = 25
 /**
  * A new node may wait for a grace period before it starts a cluster. For this much longer, the node still counts as
- * starting. After that, a node without a cluster or a quorum counts as cut off, and operations with `failsFast` fail at
+ * starting. After that, a node without a cluster counts as cut off, and operations with `failsFast` fail at
  * once.
  */
 const STARTING_MS = 3000
@@ -153,7 +153,7 @@ export class MapClient {
   readonly #backingOff = new Set<Request>()
   readonly #freeIds: Pick<Batch, 'slot' | 'sequence'>[] = []
   readonly #waiters: Waiters
-  /** Until this time, a node without a cluster or a quorum counts as starting, and not as cut off. */
+  /** Until this time, a node without a cluster counts as starting, and not as cut off. */
   readonly #startsUntil: number
   #queued = 0
   #local = 0
@@ -187,10 +187,10 @@ export class MapClient {
 
   /** Returns the error for an operation that fails fast, if this node knows that it is cut off. */
   checkReachable(): HearsayError | undefined {
-    const { host, ownership, hasQuorum } = this.#holder.context
-    if (ownership.hasJoined && hasQuorum()) return undefined
-    if (!this.#holder.isCutOff && host.now() < this.#startsUntil) return undefined
-    return this.#error('ERR_EMPTY_RING', ownership.hasJoined ? `was not sent, because ${NO_MAJORITY}` : NOT_JOINED)
+    const { context } = this.#holder
+    if (context.isRefusing()) return emptyRing(context)
+    if (context.ownership.hasJoined || context.host.now() < this.#startsUntil) return undefined
+    return this.#error('ERR_EMPTY_RING', NOT_JOINED)
   }
 
   /** Returns for how long a shard's owner has failed to answer, in milliseconds. */
@@ -306,7 +306,7 @@ export class MapClient {
     const failsFast = request.groups.every((group) => group.every(({ options }) => options.failsFast))
     const isEmpty =
       ownership.placement.candidates.length === 0 && ownership.isReady && hasQuorum() && !this.#holder.expectsOwner
-    const refusal = (failsFast ? this.checkReachable() : undefined) ?? (isEmpty ? emptyRing(context) : undefined)
+    const refusal = isEmpty || context.isRefusing() ? emptyRing(context) : failsFast ? this.checkReachable() : undefined
     if (refusal !== undefined) return this.#fail(request, this.#definite(request, refusal))
     const member = ownership.hasJoined && !isCutOff ? this.#choose(request) : undefined
     if (member === undefined)
@@ -414,7 +414,13 @@ export class MapClient {
   async #watchRing(): Promise<void> {
     const holder = this.#holder
     const { ownership } = holder.context
-    const state = (): unknown[] => [ownership.hasJoined, ownership.placement, holder.isCutOff, holder.shards.view]
+    const state = (): unknown[] => [
+      ownership.hasJoined,
+      ownership.placement,
+      holder.isCutOff,
+      holder.context.isRefusing(),
+      holder.shards.view,
+    ]
     this.#isWatching = true
     while (this.#backingOff.size > 0) {
       const before = state()
@@ -476,7 +482,7 @@ export class MapClient {
   }
 
   #timeout({ request }: Call, timeoutMs: number): HearsayError {
-    const { context, isCutOff } = this.#holder
+    const { context, isCutOff, shards, problems } = this.#holder
     const { ownership } = context
     const [asked] = request?.attempts ?? []
     if (asked === undefined) {
@@ -484,7 +490,12 @@ export class MapClient {
       if (ownership.placement.candidates.length === 0 && ownership.isReady && !this.#holder.expectsOwner)
         return this.#definite(request, emptyRing(context))
     }
-    const obstacle = isCutOff ? NO_MAJORITY : 'its owner is unavailable, or the key is moving'
+    const obstacle =
+      isCutOff || !context.hasQuorum()
+        ? context.describeNoQuorum()
+        : shards.hasUnavailable
+          ? problems.unavailable().message
+          : 'its owner is unavailable, or the key is moving'
     const problem =
       asked === undefined
         ? `was not served within ${timeoutMs} ms: ${request === undefined ? 'it has waited for earlier ones' : obstacle}`

@@ -1,5 +1,6 @@
 import { HearsayError } from 'hearsay-common'
 import type { Finding } from '../../transport/ports.ts'
+import { TAKE_OVER } from '../quorum/index.ts'
 import { type BaseContext, listNames } from '../ring/index.ts'
 import type { MapDirectory } from './map-directory.ts'
 import type { Replication } from './protocol/replication.ts'
@@ -11,8 +12,10 @@ const OVERFULL_MULTIPLE = 1.25
 /** What to do about a full map. */
 export const FULL_ADVICE = 'delete keys, shorten their TTLs, add members, or raise maxBytes'
 /** The advice for keys whose copies are all on failed members. */
-const AWAITED_ADVICE =
-  'start them or repair the network, or give their keys up with node.remove(name, { prune: true }) or "hearsay remove --prune"'
+const AWAITED_ADVICE = {
+  quorum: `start them or repair the network; if they are dead, ${TAKE_OVER}, which gives their keys up`,
+  none: 'start them or repair the network, or give their keys up with node.remove(name, { prune: true }) or "hearsay remove --prune"',
+}
 
 /** How far this node has come in opening its copy on the disk, or why that has failed. */
 export type DiskState = 'none' | 'opening' | 'full' | 'open' | HearsayError
@@ -43,7 +46,7 @@ export class MapFindings {
   /** Returns the error for a key whose shard is `unavailable`. */
   unavailable(): HearsayError {
     const problem = `all copies of a key in ${this.#context.settings.subject} are on members that have failed`
-    return new HearsayError('ERR_UNAVAILABLE', `${problem} (${this.#listAwaited()}): ${AWAITED_ADVICE}`)
+    return new HearsayError('ERR_UNAVAILABLE', `${problem} (${this.#listAwaited()}): ${this.#advice}`)
   }
 
   /**
@@ -52,7 +55,7 @@ export class MapFindings {
    */
   assertComplete(): void {
     if (this.#replication.awaited.length === 0) return
-    throw new HearsayError('ERR_UNAVAILABLE', `${this.#describeAwaited()}, so those remain: ${AWAITED_ADVICE}`)
+    throw new HearsayError('ERR_UNAVAILABLE', `${this.#describeAwaited()}, so those remain: ${this.#advice}`)
   }
 
   /** Reports a consequence of the map being full, as a finding and as a warning. */
@@ -70,7 +73,10 @@ export class MapFindings {
       ({ link }) => link.hasDiskFailed && !this.#replication.primary.isExcused(link),
     )
     if (failed !== undefined) return `the disk of ${failed.link.name} is full or broken: repair it, or stop that member`
-    if (!this.#replication.isWaitingForDisks) return undefined
+    const { change, isWaitingForDisks, hasUnavailable } = this.#replication
+    if (hasUnavailable && (change.isBlocked || isWaitingForDisks) && this.#context.settings.requireQuorum)
+      return `it waits for ${this.#listAwaited()}, which may have newer data: ${this.#advice}`
+    if (!isWaitingForDisks) return undefined
     if (this.#context.ownership.hasWaitingPeer) return 'another member is still opening the map'
     return busy
       ? `a process that is not a member is using ${busy}`
@@ -91,7 +97,7 @@ export class MapFindings {
       })
     }
     if (this.#replication.awaited.length > 0)
-      findings.push({ code: 'ERR_UNAVAILABLE', message: this.#describeAwaited(), advice: AWAITED_ADVICE })
+      findings.push({ code: 'ERR_UNAVAILABLE', message: this.#describeAwaited(), advice: this.#advice })
     const withoutDisk = this.#replication.view?.placement.candidates.filter(({ hasDisk }) => !hasDisk) ?? []
     if (disk === 'open' && withoutDisk.length > 0) {
       const message = `${settings.subject} is not stored on ${listNames(withoutDisk.map(({ name }) => name))}, so a stop can lose keys`
@@ -143,6 +149,10 @@ export class MapFindings {
         `the keys on the disks of ${this.#listAwaited()} are empty until those members return`,
       )
     this.#away = new Set(awaited.map(({ id }) => id))
+  }
+
+  get #advice(): string {
+    return AWAITED_ADVICE[this.#context.settings.requireQuorum ? 'quorum' : 'none']
   }
 
   #listAwaited(): string {

@@ -1,8 +1,9 @@
-import { type BoundedMap, errorMessage } from 'hearsay-common'
+import { errorMessage } from 'hearsay-common'
 import { fileError, type ReadyCheck, type WaitOptions } from 'hearsay-common/io'
-import type { PeerId } from '../../core/env.ts'
+import { OUTAGE_MS } from '../../core/outage.ts'
 import type { ViewRegister } from '../../core/ports.ts'
 import type { UnconfirmedState } from '../../node/leave.ts'
+import type { SilentMember } from '../../node/liveness.ts'
 import { graceOf } from '../../node/startup/protocol/env.ts'
 import type { Context } from '../../plugin-api/context.ts'
 import type { Finding } from '../../transport/ports.ts'
@@ -11,12 +12,10 @@ import type { ShardedMapEvents } from './api.ts'
 import { type DiskState, MapFindings } from './findings.ts'
 import type { MapDirectory } from './map-directory.ts'
 import type { ReplicationEvent } from './protocol/protocol.ts'
-import { SILENCE_MS } from './protocol/recovery.ts'
 import type { ReplicatedShards } from './protocol/replicated-shards.ts'
 import type { Replication } from './protocol/replication.ts'
 import type { ReplicationLayer } from './protocol/replication-layer.ts'
 import { type Dot, Entry } from './protocol/shard-copy.ts'
-import type { SilentMember } from './silent-members.ts'
 import { TombstonePolicy } from './tombstone-policy.ts'
 
 /** The most keys that a leaving member lists when it reports the keys that it could not hand over. */
@@ -25,7 +24,7 @@ const MAX_REPORTED_KEYS = 10_000
 /** The settings and the services that a {@link Holder} needs from its plugin. */
 export interface HolderOptions {
   readonly layer: ReplicationLayer
-  /** Records the map's member list with a majority of the voters. Set only with `requireQuorum`. */
+  /** Records the map's member list with a majority of the voters. Undefined with `requireQuorum: false`. */
   readonly register: ViewRegister | undefined
   readonly backups: number
   readonly maxBytes: () => number
@@ -38,9 +37,6 @@ export interface HolderOptions {
    * wins.
    */
   merge(ours: Uint8Array, theirs: Uint8Array): Uint8Array | undefined
-  readonly silent: BoundedMap<number, SilentMember>
-  /** The instances whose processes this node has seen exit. */
-  readonly exited: BoundedMap<number, true>
   onStop(): void
 }
 
@@ -60,13 +56,14 @@ export class Holder extends BaseRing<ShardedMapEvents> {
   /** Called before a map's only member gives up its keys. Returns a promise if pending work must finish first. */
   beforeHandOver: ((limits: WaitOptions) => Promise<void> | undefined) | undefined
   readonly #replication: Replication
-  /** The silent members that turned out to have exited while the map was new. */
-  readonly #exited = new Set<number>()
+  /** The silent members whose addresses refused a connection while the map was new. */
+  readonly #refused = new Set<number>()
   /** Settles when this node has opened its copy on the disk. Until then, it owns no keys. */
   readonly #opening: Promise<void> | undefined
   #disk: DiskState = 'none'
   #losses = 0
-  #isOnProbation = true
+  /** Whether this node knows what its disk has, and whether it has told the ring so. */
+  #preparation: 'opening' | 'opened' | 'done' = 'opening'
   #isProgressDue = false
 
   /**
@@ -78,7 +75,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     const { host, node, ownership, hasQuorum } = context
     const { layer, register, backups, maxBytes, fatalBytes, storage } = options
     this.options = options
-    if (register === undefined) ownership.waitForPeers(() => this.#replication.isMovingKeys) // with a quorum, a new member waits for its vote instead
+    ownership.waitForPeers(() => this.#replication.isMovingKeys)
     this.shards = this.#replication = layer.open(ownership, {
       instance: Number.parseInt(node.instance, 16),
       host: node.member(node.name)?.host ?? '',
@@ -88,7 +85,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
       favorsUsed: () => this.purpose !== 'cache',
       register,
       graceMs: graceOf(plugin.settings.swim),
-      silentMs: (instance) => host.now() - (options.silent.get(instance)?.since ?? host.now()),
+      silentMs: (instance) => plugin.membership.liveness.silentMs(instance),
       seedWaitMs: () => plugin.membership.seedWaitMs(),
       liveCount: () => plugin.membership.swim.layer.liveCount,
       hasSilentMembers: () => this.#hasSilentMembers(),
@@ -103,7 +100,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
       isStopped: () => this.isStopped,
       checkExit: (...member) => this.#checkExit(...member),
     })
-    if (storage === undefined) ownership.onPrepared()
+    if (storage === undefined) this.#onOpened()
     this.#opening = storage && this.#open(storage)
     this.#opening?.catch(() => {}) // it is a finding, and `ready()` rejects
   }
@@ -129,6 +126,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     else if (event.type === 'overfull') this.#onOverfull()
     else if (event.type === 'failover') host.afterCallback(() => this.#onFailover())
     else if (event.type === 'evicted') this.#onEvicted()
+    else if (event.type === 'foreign') this.#onForeign()
     else this.#scheduleProgress()
   }
 
@@ -139,12 +137,11 @@ export class Holder extends BaseRing<ShardedMapEvents> {
   }
 
   override updateWeight(): void {
-    this.#isOnProbation &&= this.#mustWaitForVote()
     super.updateWeight(this.#mayOwnKeys)
+    this.#enter()
   }
 
   override onProgress(): void {
-    if (this.#isOnProbation && !this.#mustWaitForVote()) this.updateWeight()
     this.problems.reportAway(this.#isOpening)
     super.onProgress()
   }
@@ -202,8 +199,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
   }
 
   get #mayOwnKeys(): boolean {
-    const canStore = this.#disk === 'none' || (this.#disk === 'open' && !this.#replication.failover.isActive)
-    return canStore && !this.#isOnProbation
+    return this.#disk === 'none' || (this.#disk === 'open' && !this.#replication.failover.isActive)
   }
 
   protected override readyCheck(): ReadyCheck {
@@ -236,28 +232,44 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     this.options.onStop()
   }
 
-  /**
-   * Returns whether this node must become a voter (a member that counts toward the quorum) before it takes copies of
-   * shards. The rule exists because a new member in a crash loop could otherwise stop all writes: after each crash, the
-   * other members would wait for its lease to expire. The rule does not apply if no other member keeps keys.
-   */
-  #mustWaitForVote(): boolean {
-    const { isConfirmed, placement } = this.context.ownership
-    return !this.context.hasVote() && (!isConfirmed || placement.candidates.length > 0)
+  #onOpened(): void {
+    if (this.#preparation === 'opening') this.#preparation = 'opened'
+    this.#enter()
+  }
+
+  /** Enters the ring once this node knows its disk and its cluster. */
+  #enter(): void {
+    const { ownership, run, hasQuorum } = this.context
+    if (this.#preparation !== 'opened' || this.isStopped || !hasQuorum()) return
+    this.#preparation = 'done'
+    run(() => ownership.onPrepared())
   }
 
   /**
-   * Returns whether a member has been silent for less than `SILENCE_MS`. Any refused connection counts as an
-   * exit here, because nothing shows that the member had the map open.
+   * Returns whether a member has been silent for less than `OUTAGE_MS`. Any refused connection counts as an exit here,
+   * because nothing shows that the member had the map open.
    */
   #hasSilentMembers(): boolean {
     const { host } = this.context
-    const { silent } = this.options
-    const recent = [...silent.values()].filter(({ since }) => host.now() < since + SILENCE_MS)
-    const unknown = recent.filter(({ instance }) => !this.#exited.has(instance))
-    for (const { name, instance, peer } of unknown)
-      host.defer(() => this.isStopped || this.#checkExit(name, instance, () => this.#exited.add(instance), peer))
+    const { liveness, serf } = this.plugin.membership
+    const isUnknown = ({ name, instance, since }: SilentMember): boolean =>
+      host.now() < since + OUTAGE_MS && !this.#refused.has(instance) && !serf.layer.hasLeft(name)
+    const unknown = liveness.silent.filter(isUnknown)
+    for (const one of unknown) {
+      const onGone = (): void => void this.#refused.add(one.instance)
+      host.defer(() => this.#checkExit(one.name, one.instance, onGone))
+      host.defer(() => liveness.probe(one, onGone))
+    }
     return unknown.length > 0
+  }
+
+  #onForeign(): void {
+    const advice = 'if you want none of its keys, move it away; otherwise start it apart from this cluster'
+    this.context.warn(
+      'ERR_FOREIGN_CLUSTER',
+      `it is closed, because the data directory has another cluster's copy: ${advice}`,
+    )
+    this.stop()
   }
 
   /** Schedules one call of {@link onProgress} for all events of the current event-loop callback. */
@@ -313,35 +325,28 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     this.dispatch('loss', { members })
   }
 
-  /**
-   * Calls `onExited` if a failed member is known not to return: it was removed or replaced, or its port on this host is
-   * closed. A refusal from another host proves nothing, because a firewall can send it. Without `requireQuorum`, it is
-   * also enough that this node has seen the process exit.
-   * @param address - The member's address, if a refusal counts on any host.
-   */
-  #checkExit(name: string, instance: number, onExited: () => void, address?: PeerId): void {
-    const { node, host, ownership, run } = this.context
+  /** Calls `onExited` if a failed member is known not to return: it has exited, or was removed or replaced. */
+  #checkExit(name: string, instance: number, onExited: () => void): void {
+    const { node, host, ownership } = this.context
     const { membership } = this.plugin
+    const { liveness, serf } = membership
     const member = node.member(name)
-    const peer = address ?? membership.peerOf(name)
+    const peer = membership.peerOf(name)
     const isReplaced = member !== undefined && Number.parseInt(member.instance ?? '', 16) !== instance
     // Another instance under the same name does not prove that the member has restarted. After a partition, the
     // instance in the member list may be the older of the two.
     if (isReplaced && member.status !== 'alive' && !ownership.hasSeenGo(instance)) return
-    const hasExited = !this.requiresQuorum && this.options.exited.has(instance)
-    if (isReplaced || hasExited || membership.serf.layer.hasLeft(name)) host.defer(onExited)
-    else if (peer !== undefined && (address !== undefined || membership.isSameHost(membership.self, peer)))
-      run(() => membership.swim.layer.checkExit({ node: name, peer }, () => host.defer(onExited)))
+    if (isReplaced || liveness.hasExited(instance) || serf.layer.hasLeft(name)) host.defer(onExited)
+    else if (peer !== undefined) liveness.check({ name, instance, peer })
   }
 
   async #open({ directory, admission }: NonNullable<HolderOptions['storage']>): Promise<void> {
-    const onPrepared = (): void => void (this.isStopped || this.context.run(() => this.context.ownership.onPrepared()))
     this.#disk = 'opening'
     try {
       await admission
       await directory.open(this.#replication, () => {
         this.#disk = 'full'
-        onPrepared()
+        this.#onOpened()
       })
       this.#disk = 'open'
     } catch (error) {
@@ -350,7 +355,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
       throw this.#disk
     } finally {
       if (!this.isStopped) this.updateWeight()
-      onPrepared()
+      this.#onOpened()
     }
   }
 

@@ -1,12 +1,13 @@
-import { BoundedMap, ByteReader, checkNoOptions, DecodeError, integers, type Rules } from 'hearsay-common'
+import { ByteReader, checkNoOptions, DecodeError, integers, type Rules } from 'hearsay-common'
 import { MAX_BACKUPS } from '../../core/placement.ts'
 import { unpackTraceContext } from '../../core/trace-context.ts'
+import { lifecycleOf } from '../../node/leave.ts'
 import type { Plugin } from '../../node/plugin.ts'
 import { resolveCodec } from '../../plugin-api/codec.ts'
 import { dataDirectory } from '../../plugin-api/data-directory.ts'
 import { diskMonitor } from '../../plugin-api/disk-monitor.ts'
 import { checkOpening, openedWith, reuse } from '../../plugin-api/handle.ts'
-import { partition } from '../partition/index.ts'
+import { quorum } from '../quorum/index.ts'
 import { baseSettings, MAP_PREFIX, RING_RULES, ringRegistry } from '../ring/index.ts'
 import { rpc } from '../rpc/index.ts'
 import type { ShardedMapApi, ShardedMapOptions } from './api.ts'
@@ -19,7 +20,6 @@ import { ReplicationLayer } from './protocol/replication-layer.ts'
 import type { Reply } from './protocol/requests.ts'
 import { shardOf } from './protocol/shards.ts'
 import { OpenShardedMap } from './sharded-map.ts'
-import { watchSilentMembers } from './silent-members.ts'
 import { type Batch, KEY_METHOD, NOTHING, RETRY, readBatch, SCAN_METHOD } from './wire.ts'
 
 export type * from './api.ts'
@@ -41,7 +41,6 @@ const MAX_DEFAULT_BYTES = 512 * 1024 * 1024
  * reach this multiple.
  */
 const FATAL_MULTIPLE = 4
-const MAX_EXITED = 1024
 const { weight, tags, requireQuorum, codec, signal } = RING_RULES
 const RULES: Rules<ShardedMapOptions> = {
   codec,
@@ -69,7 +68,7 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
     setup(context) {
       const rings = context.use(ringRegistry)
       const calls = context.use(rpc())
-      const quorum = context.use(partition()).partition
+      const voting = context.use(quorum).quorum
       const replication = context.mount(REPLICATION_PROTOCOL, (env) => new ReplicationLayer(env))
       const data = context.use(dataDirectory)
       const monitor = context.use(diskMonitor())
@@ -79,15 +78,16 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
        */
       let closing: Promise<unknown> | undefined
       const maps = new Map<string, OpenShardedMap<unknown>>()
-      const silent = watchSilentMembers(context)
-      const exited = new BoundedMap<number, true>(MAX_EXITED)
+      const { peers } = replication
       const watchExits = (): void => {
-        for (const peer of maps.size > 0 ? replication.peers.neighbors : []) {
-          const instance = replication.peers.instanceOf(peer) ?? 0
-          exited.delete(instance) // it was a false verdict
-          context.membership.watchExit(peer, () => exited.set(instance, true))
-        }
+        for (const peer of maps.size > 0 ? peers.neighbors : [])
+          context.membership.liveness.watch({
+            name: peers.nameOf(peer) ?? '',
+            instance: peers.instanceOf(peer) ?? 0,
+            peer,
+          })
       }
+      lifecycleOf(context.node).needsQuorum = () => [...maps.values()].some(({ requiresQuorum }) => requiresQuorum)
       replication.on('member-joined', watchExits)
       let mapsWithDefault = 0
       const defaultMaxBytes = (): number =>
@@ -140,10 +140,8 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
         const format = resolveCodec(options.codec ?? 'structured')
         const settings = baseSettings('sharded map', name, options)
         const { dataDir } = context.settings
-        // A map with `requireQuorum` is never stored. Its voters keep their records only in memory, so after a restart
-        // they could not say which stored copy is current.
         const directory =
-          dataDir === undefined || settings.requireQuorum || settings.weight === 0
+          dataDir === undefined || settings.weight === 0
             ? undefined
             : new MapDirectory(context, monitor, dataDir, name, settings.subject, () => data.group())
         const holder = rings.open(
@@ -152,14 +150,12 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
           (base) =>
             new Holder(context, base, {
               layer: replication.layer,
-              register: settings.requireQuorum ? quorum?.views : undefined,
+              register: settings.requireQuorum ? voting : undefined,
               backups,
               maxBytes: maxBytes === undefined ? defaultMaxBytes : () => maxBytes,
               fatalBytes: () => FATAL_MULTIPLE * Math.max(maxBytes ?? 0, defaultMaxBytes()),
               storage: directory && { directory, admission: data.open().then(async () => void (await closing)) },
               merge: (ours, theirs) => mergeSessions(format, ours, theirs),
-              silent,
-              exited,
               onStop() {
                 if (directory !== undefined) closing = Promise.all([closing, directory.close()])
                 maps.delete(name)
@@ -181,7 +177,7 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
           if (existing !== undefined) return reuse('sharded map', existing, options) as never
           return context.run(() => openedWith(open(name, options), options)) as never
         },
-      }
+      } satisfies Omit<ShardedMapApi, 'quorum'> as unknown as ShardedMapApi
     },
   }
 }

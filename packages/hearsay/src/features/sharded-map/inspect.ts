@@ -21,6 +21,8 @@ export function holdersOf({ participants }: RingDescription, key: string): strin
     instance: id,
     host,
     group: '',
+    cluster: 0,
+    machine: 0,
     backups,
     hasDisk: false,
   }))

@@ -169,7 +169,7 @@ export class MapService {
     const { slot, sequence, operations } = batch
     const shard = shards.open(id)
     if (shard === undefined) {
-      const isFinal = this.#holder.requiresQuorum && shards.availabilityOf(id) === 'unavailable'
+      const isFinal = shards.isOverdue && shards.availabilityOf(id) === 'unavailable'
       return isFinal ? failure(this.#holder.problems.unavailable()) : RETRY
     }
     const isLazyBatch = operations.every(isLazy)
@@ -308,7 +308,7 @@ export class MapService {
   }
 
   /**
-   * Evicts before a request runs: old tombstones if the request destroys a session, and other entries if a new session
+   * Evicts before a request runs: the oldest tombstones if the request may leave one, and other entries if a new session
    * or cached value would push the shard over its size limit.
    */
   #evictFor(key: string, shard: LocalShard, operations: readonly Operation[]): void {
@@ -316,7 +316,8 @@ export class MapService {
     for (const { type, argument } of operations) {
       if (isEvictable(type)) this.#holder.purpose ??= type === OPERATIONS.save ? 'sessions' : 'cache'
       if (isEvictable(type)) largest = Math.max(largest, (argument as Uint8Array).length)
-      else if (type === OPERATIONS.destroy) this.#shards.eviction.limitTombstones(this.#holder.tombstones.max)
+      else if (type === OPERATIONS.destroy || (this.#shards.mayBeSplit && mayDelete(type)))
+        this.#shards.eviction.limitTombstones(this.#holder.tombstones.max)
     }
     const keys = largest < 0 ? [] : crowdedKeys(shard, key, largest, this.#now)
     if (keys.length > 0) this.#shards.remove(shard, keys)
@@ -337,12 +338,8 @@ export class MapService {
     if (lazy.length > 0) await Promise.all(lazy.map((shard) => new Promise((resolve) => shard.afterPending(resolve))))
     if (restoredIn === undefined || shards.restoredIn !== restoredIn || !ownership.isReady || !ownership.isInTerm)
       return NOTHING
-    if (shards.hasUnavailable && !this.#holder.requiresQuorum) return NOTHING
-    if (shards.hasUnavailable)
-      throw new HearsayError(
-        'ERR_UNAVAILABLE',
-        `some keys of ${this.subject} are only on failed members: see node.findings()`,
-      )
+    if (shards.isOverdue) throw this.#holder.problems.unavailable()
+    if (shards.hasUnavailable) return NOTHING
     const now = this.#now
     const owners = ownership.placement.candidates.length
     const keys: string[] = []
@@ -362,6 +359,7 @@ export class MapService {
       if (kind !== SCANS.clear || live[0] === undefined) continue
       const shard = run(() => shards.open(next))
       if (shard === undefined) return NOTHING
+      if (shards.mayBeSplit) run(() => shards.eviction.limitTombstones(this.#holder.tombstones.max, live.length))
       const stamp = shards.nextStamp(shard)
       const change = {
         ...stamp,
@@ -512,6 +510,10 @@ function startsCount({ type, condition }: Operation): boolean {
   return (
     type === OPERATIONS.count && (condition === COUNTS.add || condition === COUNTS.block || condition === COUNTS.set)
   )
+}
+
+function mayDelete(type: number): boolean {
+  return type === OPERATIONS.delete || type === OPERATIONS.revoke || type === OPERATIONS.count
 }
 
 function isEvictable(type: number): boolean {

@@ -6,7 +6,7 @@ import { SessionStore } from '../../adapters/express-session/index.ts'
 import { candidate } from '../../core/placement.ts'
 import { VirtualHost } from '../../testing/virtual-host.ts'
 import { VirtualSocket } from '../../testing/virtual-tcp.ts'
-import { ViewRecords } from '../partition/protocol/view-records.ts'
+import { Ledger } from '../quorum/protocol/ledger.ts'
 import { Ownership } from '../ring/protocol/ownership.ts'
 import { Connections } from './connections.ts'
 import { shardedMap } from './index.ts'
@@ -618,7 +618,10 @@ describe('a faulty member of a sharded map', () => {
       const { net, members, add, all } = await start(3, QUORUM)
       await all((key) => members[0].map.set(key, 1))
       const forged = { ring: 'map:m', promised: { number, digest: 1 }, accepted: { number: 0, digest: 0 }, members: [] }
-      const forging = vi.spyOn(ViewRecords.prototype, 'all', 'get').mockReturnValue([forged])
+      const stateOf = Object.getOwnPropertyDescriptor(Ledger.prototype, 'state')?.get as () => Ledger['state']
+      const forging = vi.spyOn(Ledger.prototype, 'state', 'get').mockImplementation(function (this: Ledger) {
+        return { ...stateOf.call(this), views: [forged] }
+      })
       await add()
       await net.advance(3000)
       forging.mockRestore()
@@ -640,6 +643,8 @@ describe('a faulty member of a sharded map', () => {
       backups: 1,
       group: '',
       hasDisk: false,
+      cluster: 0,
+      machine: id,
     }))
     const send = Reflect.get(Link.prototype, 'send')
     vi.spyOn(Link.prototype, 'send').mockImplementation(function (this: Link, record, write) {

@@ -300,7 +300,8 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     do {
       this.assertOpen()
       const { candidates } = ownership.placement
-      if (candidates.length === 0 && ownership.isReady && !this.holder.expectsOwner) throw emptyRing(context)
+      const isEmpty = candidates.length === 0 && ownership.isReady && context.hasQuorum() && !this.holder.expectsOwner
+      if (isEmpty || context.isRefusing()) throw emptyRing(context)
       const page = isInOrder ? combine(await Promise.all(candidates.map(({ name }) => ask(name)))) : undefined
       if (page !== undefined) return page
       await this.holder.nextChange({ signal, timeoutMs: SCAN_RETRY_MS })

@@ -37,14 +37,13 @@ export class TombstonePolicy {
 
   /**
    * Returns the tombstone for a deletion, or undefined if the key can simply be removed. A tombstone is needed only if
-   * the other side of a partition may have the key too. There is also none once {@link max} is reached.
+   * the other side of a partition may have the key too. The caller keeps them within {@link max}.
    */
   create(dot: Dot): Entry | undefined {
     const replication = this.#replication
     const now = this.#context.host.elapsed()
     if (replication.isAlone && now - this.#openedAt < TOMBSTONE_MS) replication.keepTombstones(60_000) // it may meet a cluster
-    if (!replication.mayBeSplit || replication.local.tombstones >= this.max) return undefined
-    return new Entry(dot, undefined, now + TOMBSTONE_MS)
+    return replication.mayBeSplit ? new Entry(dot, undefined, now + TOMBSTONE_MS) : undefined
   }
 
   /** Keeps writing tombstones for as long as a failed member may be on the other side of a partition. */

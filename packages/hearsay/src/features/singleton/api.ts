@@ -1,10 +1,11 @@
 import type { Member } from '../../node/api.ts'
 import type { Handle, HandleEvents } from '../../plugin-api/handle.ts'
+import type { QuorumApi } from '../quorum/index.ts'
 import type { RingOptions } from '../ring/index.ts'
 import type { StrongStore } from '../strong-store/index.ts'
 
 /** The method that the singleton plugin adds to a node. */
-export interface SingletonApi {
+export interface SingletonApi extends QuorumApi {
   /**
    * Runs a task on only one member. That member holds a lease in a strong store. The task's signal is aborted before
    * the lease can expire, unless the process is paused. To guard against pauses, pass the task's `fencingToken` with
@@ -21,8 +22,8 @@ export interface SingletonApi {
    * Runs a task on a single member, chosen from the members that call this method with the same name. If the chosen
    * member leaves or fails, the task starts on another member. Otherwise the task does not move.
    *
-   * During a partition, each side runs the task, unless you set `requireQuorum`. A pause can also cause an overlap: a
-   * paused process cannot abort its task until it resumes.
+   * During a partition, only the side with a quorum runs the task. A paused process cannot abort its task until it
+   * resumes, so a run on another machine can overlap with it. A process with the same data directory waits for it.
    *
    * @param name - 1 to 100 bytes of UTF-8.
    * @throws {HearsayError} `ERR_BUSY` if this node already has the singleton. Also `ERR_BAD_OPTION`, `ERR_ABORTED` or
@@ -54,7 +55,9 @@ export type SingletonTask<Token = number | undefined> = (context: {
 }) => unknown
 
 /** Options for `node.singleton()`. */
-export interface SingletonOptions extends Pick<RingOptions, 'tags' | 'requireQuorum'> {
+export interface SingletonOptions extends Pick<RingOptions, 'tags'> {
+  /** Whether the task runs only on the side of a partition that has a quorum, and not on each. Default: `true`. */
+  readonly requireQuorum?: boolean | undefined
   /**
    * How long to wait for the task's previous run to finish, in milliseconds. The wait starts when the previous run's
    * `signal` is aborted. Default: 10000.

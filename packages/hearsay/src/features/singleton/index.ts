@@ -1,4 +1,5 @@
 import { badOption, checkNoOptions, type Rules, SIGNAL, STRING_RECORD, TIMEOUT } from 'hearsay-common'
+import type { Lock } from '../../host/host.ts'
 import type { Plugin } from '../../node/plugin.ts'
 import { alreadyOpen, checkOpening } from '../../plugin-api/handle.ts'
 import { type OpenRing, ring } from '../ring/index.ts'
@@ -8,14 +9,17 @@ import type { Election } from './election.ts'
 import { LeaseElection } from './lease-election.ts'
 import { PauseWatch } from './pause-watch.ts'
 import { overlapOf, SingletonRunner } from './runner.ts'
+import { lockTask } from './task-lock.ts'
 
 const CLAIM_TIMEOUT_MS = 30_000
+const LOCK_RETRY_MS = 100
 
 /**
  * Creates an election from a hash ring. The winner is the owner of `key`. The winner pins the key, so that new members
  * cannot take it over.
+ * @param lock - Takes the task's lock on this machine. Resolves with undefined if another process has it.
  */
-function ringElection(owners: OpenRing, key: string, self: string): Election {
+function ringElection(owners: OpenRing, key: string, self: string, lock?: () => Promise<Lock | undefined>): Election {
   let listener = (): void => {}
   owners.reportAs = overlapOf(key)
   return {
@@ -40,9 +44,13 @@ function ringElection(owners: OpenRing, key: string, self: string): Election {
       await owners.move(key, self)
       if (!(await owners.untilServing(CLAIM_TIMEOUT_MS))) return undefined
       // All members now know that the key stays on this node.
-      const hold = await owners.acquire(key)
-      hold?.signal.addEventListener('abort', listener) // the `change` event follows a turn later
-      return hold
+      const held = await lock?.()
+      if (lock !== undefined && held === undefined) return void (await owners.nextChange({ timeoutMs: LOCK_RETRY_MS }))
+      const unlock = (): void => void held?.close().catch(() => {})
+      const hold = await owners.acquire(key).catch(() => undefined)
+      if (hold === undefined) return void unlock()
+      hold.signal.addEventListener('abort', listener) // the `change` event follows a turn later
+      return { release: () => void (unlock(), hold.release()) }
     },
     owner: () => (owners.members().length === 0 ? undefined : owners.owner(key)),
     close: async (options) => (await owners.drain(options).finally(() => owners.stop())).unconfirmed.length === 0,
@@ -99,12 +107,19 @@ export function singleton(
           const isStrict = usesStore(options)
           if (runners.has(name)) throw alreadyOpen('singleton', name)
           const { handoffTimeoutMs = 10_000, signal, ...rest } = options
+          const { requireQuorum = true } = options as SingletonOptions
           const election = isStrict
             ? new LeaseElection(context, name, { ...(options as StrictSingletonOptions), handoffTimeoutMs })
             : ringElection(
-                rings.ring(`singleton:${name}`, { ...rest, handoffTimeoutMs, concurrent: true }) as OpenRing,
+                rings.ring(`singleton:${name}`, {
+                  ...rest,
+                  requireQuorum,
+                  handoffTimeoutMs,
+                  concurrent: true,
+                }) as OpenRing,
                 name,
                 context.node.name,
+                requireQuorum ? () => lockTask(context, name) : undefined,
               )
           const runner = new SingletonRunner(
             context,
@@ -121,7 +136,7 @@ export function singleton(
           runners.set(name, runner)
           return runner
         },
-      }
+      } satisfies Omit<SingletonApi, 'quorum'> as unknown as SingletonApi
     },
   }
 }

@@ -11,8 +11,7 @@ import type { PauseWatch } from './pause-watch.ts'
 const MIN_BACKOFF_MS = 1000
 const MAX_BACKOFF_MS = 30_000
 
-const PAUSE_ADVICE =
-  'move blocking work to a worker thread, or raise pauseToleranceMs, and with requireQuorum keep partition.missingAfterMs above it'
+const PAUSE_ADVICE = 'move blocking work to a worker thread, or raise pauseToleranceMs'
 
 interface RunnerOptions extends Pick<SingletonOptions, 'signal'> {
   readonly handoffTimeoutMs: number

@@ -1,5 +1,7 @@
 import { errorMessage, formatHostPort, type HostPort, isVisitor, type NodeWarning, parseAddress } from 'hearsay-common'
 import type { PeerId } from '../../core/env.ts'
+import { isSameMachine } from '../../core/machine.ts'
+import { OUTAGE_MS } from '../../core/outage.ts'
 import type { MembershipEvent, MemberView } from '../../core/ports.ts'
 import type { NodeHost } from '../../host/host.ts'
 import type { SeedSource } from '../../host/seed-source.ts'
@@ -16,7 +18,8 @@ import { DEFAULT_PORT, type NodeSettings } from '../settings.ts'
 import type { ClusterId } from './cluster-id.ts'
 import { graceOf, type Outcome, type StartupEnv } from './protocol/env.ts'
 import { MAX_ADDRESSES } from './protocol/seed-watcher.ts'
-import { mayHideCluster, SEED_TIMEOUT_MS, Startup } from './protocol/startup.ts'
+import { mayHideCluster, Startup } from './protocol/startup.ts'
+import type { Seeding, SeedLookup } from './seeding.ts'
 import type { StartGate } from './start-gate.ts'
 
 /** A lookup that takes longer than this causes a warning, but is not canceled. */
@@ -53,7 +56,7 @@ export interface SeedsContext {
 }
 
 /** Does the I/O of a node's {@link Startup}, and describes its state. */
-export class Seeds {
+export class Seeds implements Seeding {
   readonly sources: SeedSource[]
   /** See `PluginContext.joined`. */
   readonly ready: Promise<void>
@@ -74,6 +77,11 @@ export class Seeds {
   readonly #resolve = { ready(): void {}, tried(): void {} }
   /** The lookups in progress. Overlapping rounds share them. */
   readonly #lookups = new Map<string, Promise<unknown>>()
+  readonly #listeners = {
+    lookup: [] as ((lookup: SeedLookup) => void)[],
+    outcome: [] as (() => void)[],
+    bootstrap: [] as (() => boolean)[],
+  }
   #startup: Startup | undefined
   #hasJoined = false
   #hasFounded = false
@@ -91,6 +99,10 @@ export class Seeds {
     this.ready = new Promise((resolve) => (this.#resolve.ready = resolve))
     this.tried = new Promise((resolve) => (this.#resolve.tried = resolve))
     this.#listen()
+  }
+
+  get addresses(): string[] {
+    return this.#startup?.seeds.outcomes.map(({ address }) => address) ?? []
   }
 
   start(): void {
@@ -136,9 +148,53 @@ export class Seeds {
   }
 
   bootstrap(): boolean {
+    return [this.stopWaiting(), ...this.#listeners.bootstrap.map((listener) => listener())].includes(true)
+  }
+
+  stopWaiting(): boolean {
     if (this.#startup?.bootstrap() !== true) return false
-    this.waitedMs = Math.max(this.waitedMs, SEED_TIMEOUT_MS - graceOf(this.#context.settings.swim))
+    this.waitedMs = Math.max(this.waitedMs, OUTAGE_MS - graceOf(this.#context.settings.swim))
     return true
+  }
+
+  unanswered(mayHaveDisks: boolean): string[] {
+    const { swim } = this.#context
+    const outcomes = this.#startup?.seeds.outcomes ?? []
+    const hostOf = (address: string): string | undefined => {
+      const peer = this.#peerAt(address)
+      return peer === undefined ? undefined : this.#host.network.book.hostOf(peer)
+    }
+    const running = [
+      ...[...swim.layer.members()].filter(isLive).map(({ peer }) => this.#host.network.book.hostOf(peer)),
+      ...outcomes.flatMap(({ address, status }) =>
+        status === 'member' || status === 'self' ? (hostOf(address) ?? []) : [],
+      ),
+    ]
+    // The workers of a machine take turns at its ports, so one that runs speaks for the machine.
+    const isDown = (address: string): boolean => {
+      const host = hostOf(address)
+      return host !== undefined && !running.some((other) => isSameMachine({ host: other }, { host }))
+    }
+    const isUnanswered = (outcome: Outcome): boolean =>
+      mayHideCluster(outcome) || (mayHaveDisks && outcome.status === 'absent' && isDown(outcome.address))
+    return [...new Set(outcomes.filter(isUnanswered).map(({ address }) => address))]
+  }
+
+  lookUp(): void {
+    if (this.#startup === undefined || this.#isStopped) return
+    for (const seed of this.#context.settings.join.keys()) void this.#lookUpSeed(seed, 'watch')
+  }
+
+  onLookup(listener: (lookup: SeedLookup) => void): void {
+    this.#listeners.lookup.push(listener)
+  }
+
+  onOutcome(listener: () => void): void {
+    this.#listeners.outcome.push(listener)
+  }
+
+  onBootstrap(listener: () => boolean): void {
+    this.#listeners.bootstrap.push(listener)
   }
 
   onConnectionLost(peer: PeerId): void {
@@ -296,6 +352,7 @@ export class Seeds {
     const source = this.sources[seed] as SeedSource
     const { text } = source
     const startup = this.#startup as Startup
+    const startedAt = this.#host.elapsed()
     const failures: Outcome[] = []
     const slow = (peer: string, advice: string): NodeWarning => {
       const message = `the seed ${peer} has not been resolved after ${SLOW_LOOKUP_MS} ms; ${advice}`
@@ -327,6 +384,11 @@ export class Seeds {
     if (addresses.length + failures.length === 0 && source.announce === undefined)
       failures.push({ address: text, status: 'absent', reason: 'found no address' })
     startup.seeds.onLookup(seed, { addresses, failures })
+    for (const listener of this.#listeners.outcome) listener()
+    // A source that announces its members lists only those that it can reach.
+    if (failures.length > 0 || addresses.length >= MAX_ADDRESSES || source.announce !== undefined) return
+    const found = new Set(addresses.map((address) => parseAddress(address).host))
+    for (const listener of this.#listeners.lookup) listener({ seed, hosts: found, startedAt })
   }
 
   /** Runs a lookup, unless it is running already. Warns if it is slow, apart from the time that this process is paused. */
@@ -359,6 +421,7 @@ export class Seeds {
     const status = failure === undefined ? 'member' : failure.refused ? 'absent' : (failure.cause ?? 'locked')
     const reason = status === 'self' ? undefined : failure?.reason
     this.#startup?.seeds.onOutcome({ address, status, ...(reason !== undefined && { reason }) }, startedAt)
+    for (const listener of this.#listeners.outcome) listener()
   }
 
   /**

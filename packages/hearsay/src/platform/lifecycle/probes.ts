@@ -2,6 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { badOption, checkOptions, checkValue, type NodeWarning, withMethods } from 'hearsay-common'
 import type { WaitOptions } from 'hearsay-common/io'
 import type { PartitionApi } from '../../features/partition/index.ts'
+import type { QuorumApi } from '../../features/quorum/index.ts'
 import type { BaseNode } from '../../node/base-node.ts'
 import { lifecycleOf } from '../../node/leave.ts'
 
@@ -25,8 +26,8 @@ export interface Probes {
   readonly live: () => Response
   /**
    * The readiness probe. It fails until the node and the `waitFor` handles are ready, and fails again once a shutdown
-   * or a leave begins. With the `partition` option, it also waits for the node's vote. While the first majority needs
-   * more nodes, it waits neither for the vote nor for handles with `requireQuorum`, so that those nodes get started.
+   * or a leave begins. It also fails while a map, or a `waitFor` handle, lacks its quorum. With the `partition` option, it
+   * waits for the node's vote, unless the first majority needs more nodes.
    */
   readonly ready: () => Response
 }
@@ -47,9 +48,8 @@ export function checkNode(caller: string, node: ManagedNode | undefined): void {
 }
 
 /**
- * Creates the handlers for liveness and readiness probes. Both probes ignore partitions and the failures of other
- * members, so that one fault cannot take all replicas out of service. A minority that has missed a key rotation, and
- * cannot rejoin, is not ready.
+ * Creates the handlers for liveness and readiness probes. The failure of another member fails neither probe, unless
+ * this node then lacks the quorum for its maps. A minority that has missed a key rotation, and cannot rejoin, is not ready.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION`
  * @example
@@ -80,13 +80,17 @@ export function createProbes(node: ManagedNode, options: ProbeOptions = {}): Pro
     node.findings().some(({ code }) => code === 'ERR_LOCKED_OUT') ? "the cluster refuses the node's key" : undefined
   const whyStarting = (): string | undefined => {
     const { partition } = node as Partial<PartitionApi>
-    if (partition?.awaitsNodes === true)
-      for (const handle of pending.keys()) if (Reflect.get(handle, 'requiresQuorum') === true) pending.delete(handle)
     const lacksVote = partition?.isReady === false
     return pending.values().next().value ?? (lacksVote ? 'the node has no vote yet' : undefined)
   }
+  const whyCutOff = (): string | undefined => {
+    const isNeeded = lifecycle.needsQuorum?.() === true || waitFor.some((one) => Reflect.get(one, 'requiresQuorum'))
+    return isNeeded && (node as Partial<QuorumApi>).quorum?.status().hasQuorum === false
+      ? 'the node has no quorum'
+      : undefined
+  }
   const whyUnready = (): string | undefined =>
-    lifecycle.isStopping ? 'the node is shutting down' : (whyDead() ?? whyLockedOut() ?? whyStarting())
+    lifecycle.isStopping ? 'the node is shutting down' : (whyDead() ?? whyLockedOut() ?? whyStarting() ?? whyCutOff())
   const answer = (problem: string | undefined) =>
     ({
       status: problem === undefined ? 200 : 503,

@@ -18,7 +18,7 @@ const MAX_PREDECESSORS = 3
  */
 export function trackMissingMembers({
   host,
-  membership: { swim, serf },
+  membership: { swim, serf, liveness },
 }: Pick<PluginContext, 'host' | 'membership'>): MissingMembers {
   const missing = new Map<string, MissingMember & { checkedAt: number }>()
   const add = ({ node: name, peer }: { readonly node: string; readonly peer: PeerId }): void => {
@@ -57,10 +57,7 @@ export function trackMissingMembers({
       const member = missing.get(name)
       if (member === undefined || host.now() < member.checkedAt + CHECK_INTERVAL_MS) return
       member.checkedAt = host.now()
-      swim.layer.checkExit(
-        { node: name, peer: member.peer },
-        () => missing.get(name) === member && missing.delete(name),
-      )
+      liveness.probe(member, () => missing.get(name) === member && missing.delete(name))
     },
   }
 }

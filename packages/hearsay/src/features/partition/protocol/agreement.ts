@@ -84,17 +84,6 @@ export class ConfigurationAgreement {
   }
 
   /**
-   * Like {@link isMajority}, but always requires more than half of all members. The total includes crashed members,
-   * because they might have granted a lease that is still valid.
-   */
-  isStrictMajority(voters: ReadonlySet<InstanceId>): boolean {
-    return [this.#agreed, ...this.#proposed.values()].every(({ members }) => {
-      const counted = members.filter((id) => !this.#instances.hasLeft(id))
-      return 2 * counted.filter((id) => voters.has(id)).length > counted.length
-    })
-  }
-
-  /**
    * Returns whether at least half of the adopted voters may be running outside of `instances`, where they could act
    * alone. Every kind of majority must rule that out.
    */

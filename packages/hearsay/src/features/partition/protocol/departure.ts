@@ -69,13 +69,8 @@ export class Departure {
    * Runs the next step of a leaving voter's handover. The step can propose a new configuration. Returns whether the
    * handover is over.
    * @param peers - The peers that are being polled.
-   * @param mayPropose - Returns whether a set of instances may become the next configuration.
    */
-  handOver(
-    peers: readonly PeerId[],
-    now: number,
-    mayPropose: (instances: ReadonlySet<InstanceId>) => boolean,
-  ): boolean {
+  handOver(peers: readonly PeerId[], now: number): boolean {
     const agreement = this.#agreement
     const { expected, periodMs } = this.#options
     const periods = (now - this.#startedAt) / periodMs
@@ -89,7 +84,7 @@ export class Departure {
     if (periods < RESPONSE_PERIODS && (mayGetSuccessors || peers.some((peer) => !this.#responded.has(peer))))
       return false
     if (remaining.length === running.size && remaining.every((id) => running.has(id))) return true
-    if (mayPropose(running)) agreement.proposeUnlessVoting(running)
+    if (agreement.isMajority(running)) agreement.proposeUnlessVoting(running)
     return false
   }
 }

@@ -115,11 +115,6 @@ export interface VotersEvent extends LayerEvent {
   readonly hasHadMajority: boolean
 }
 
-/** Emitted when this node's lease begins or ends, and when this node has learned which other nodes hold a lease. */
-export interface LeaseEvent extends LayerEvent {
-  readonly type: 'lease'
-}
-
 /**
  * Asks the runtime to connect to a missing voter. If the connection is refused, the runtime must call
  * `PartitionGuard.onRefused`.
@@ -128,12 +123,6 @@ export interface VoterMissingEvent extends LayerEvent {
   readonly type: 'voter-missing'
   readonly instanceId: number
   readonly peer: PeerId
-}
-
-/** Emitted when a node has stopped renewing its lease, so that the failure detector can probe that node early. */
-export interface HolderSilentEvent extends LayerEvent {
-  readonly type: 'holder-silent'
-  readonly instance: number
 }
 
 /** The events that the partition guard emits. */
@@ -146,7 +135,5 @@ export type PartitionGuardEvent =
   | DepartedEvent
   | VoteEvent
   | VotersEvent
-  | LeaseEvent
   | VoterMissingEvent
-  | HolderSilentEvent
   | InputRejectedEvent

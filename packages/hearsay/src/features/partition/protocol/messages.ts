@@ -1,6 +1,5 @@
 import type { PeerId } from '../../../core/env.ts'
 import type { Message } from '../../../core/message.ts'
-import type { ViewRecord } from '../../../core/ports.ts'
 
 /** The tags of the partition detection messages. */
 export const PARTITION_TAGS = {
@@ -9,8 +8,6 @@ export const PARTITION_TAGS = {
   more: 2,
   configurations: 3,
   poll: 4,
-  renew: 5,
-  grant: 6,
 } as const
 
 /** Identifies one run of a process. The id is 48 random bits, and changes on restart. */
@@ -79,44 +76,6 @@ export interface AgedRecord {
   readonly ageMs: number
 }
 
-/** An instance's latest request for a lease. */
-export interface LeaseRecord {
-  /** The instance id of the node, as in its member metadata. */
-  readonly instance: number
-  /** Increases with each lease request. Of two records for one instance, the one with the higher round wins. */
-  readonly round: number
-  /**
-   * The time left on the lease, in milliseconds. Other nodes must respect the lease for this long. Negative once the
-   * lease has ended.
-   */
-  readonly remainingMs: number
-}
-
-/** Requests a lease from a voter, or releases the lease. */
-export interface Renewal extends Message {
-  readonly tag: typeof PARTITION_TAGS.renew
-  /** The number of the sender's configuration. */
-  readonly agreed: number
-  readonly lease: LeaseRecord
-  /** Whether the sender wants to know the leases of all other nodes. */
-  readonly isCensus: boolean
-  /**
-   * View records (the agreed members of sharded maps) that the voter must merge before it grants the lease. The voter
-   * then returns all of its own records with the grant.
-   */
-  readonly views?: readonly ViewRecord[] | undefined
-}
-
-/**
- * Sent by a voter to grant a lease. If the requester asked for all leases or might have an outdated configuration, the
- * voter sends {@link Configurations} instead.
- */
-export interface Grant extends Message {
-  readonly tag: typeof PARTITION_TAGS.grant
-  readonly from: InstanceId
-  readonly round: number
-}
-
 /**
  * Carries the instance records that the sender knows of. If they do not all fit, the rest are sent in messages with the
  * tag `more`.
@@ -125,12 +84,6 @@ export interface Sightings extends Message {
   readonly tag: typeof PARTITION_TAGS.request | typeof PARTITION_TAGS.response | typeof PARTITION_TAGS.more
   readonly from: InstanceId
   readonly sightings: readonly AgedRecord[]
-  /**
-   * The leases that the sender knows of. They are included in every vote, so that the voters of a new configuration can
-   * honor these leases.
-   */
-  readonly leases?: readonly LeaseRecord[] | undefined
-  readonly views?: readonly ViewRecord[] | undefined
 }
 
 /** An instance that has ended permanently. */
@@ -157,11 +110,7 @@ export interface Configurations extends Message {
   readonly agreed: Configuration
   readonly proposed: readonly Configuration[]
   readonly ended: readonly EndedInstance[]
-  readonly leases?: readonly LeaseRecord[] | undefined
-  readonly views?: readonly ViewRecord[] | undefined
-  /** If set, the sender grants the receiver's lease request. The value is the request's round number. */
-  readonly granted?: number | undefined
 }
 
 /** The messages that the partition guard sends. */
-export type PartitionMessage = Sightings | Configurations | Renewal | Grant
+export type PartitionMessage = Sightings | Configurations

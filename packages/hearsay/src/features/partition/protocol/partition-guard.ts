@@ -5,32 +5,28 @@ import type { LayerEvent, LagEvent } from '../../../core/event.ts'
 import { invariant } from '../../../core/invariant.ts'
 import type { Layer } from '../../../core/layer.ts'
 import { packetChannel } from '../../../core/packet-channel.ts'
-import type { MemberJoinedEvent, PeerSampler, QuorumLease, ViewRecord } from '../../../core/ports.ts'
+import type { MemberJoinedEvent, PeerSampler } from '../../../core/ports.ts'
 import { ConfigurationAgreement } from './agreement.ts'
 import { Arrival } from './arrival.ts'
 import { Departure } from './departure.ts'
 import type { BrokenLink, PartitionGuardEvent, PartitionView, QuorumStatus } from './events.ts'
 import { Healing } from './healing.ts'
 import { type ReturnedMember, InstanceTable } from './instance-table.ts'
-import { type LeaseHolder, Leases } from './leases.ts'
 import { findBrokenLinks, LinkMonitor } from './link-monitor.ts'
 import { mayWrite } from './may-write.ts'
 import {
   type AgedRecord,
   type Configurations,
-  type EndedInstance,
   type InstanceId,
   type InstanceRecord,
   PARTITION_TAGS,
   type PartitionMessage,
-  type Renewal,
   type RepairProgress,
   type Sightings,
 } from './messages.ts'
 import { type PartitionOptions, partitionOptions, type PartitionSettings } from './options.ts'
 import { RepairRound } from './repair-round.ts'
 import { highestCounter, isValidPartitionMessage, MAX_SIGHTINGS } from './validate.ts'
-import { ViewRecords } from './view-records.ts'
 
 /**
  * A link counts as broken after this many periods without a message. The number is high enough to rule out heavy packet
@@ -46,7 +42,18 @@ const FIRST_CONTACTS = 3
  * start would become voters, and the cluster could lose its majority.
  */
 const PROBATION = 0.4
-const TIMER = { period: 0, poll: 1, lease: 2, arrival: 3 } as const
+const TIMER = { period: 0, poll: 1, arrival: 3 } as const
+
+/** The node services that a {@link PartitionGuard} needs. */
+export interface GuardOwner {
+  readonly instance: number
+  /** Whether strict mode is on. If so, data relayed by other members is not trusted. */
+  readonly isStrict?: boolean
+  /** Returns the instance ids of the other live members. */
+  liveInstances(): ReadonlySet<number | undefined>
+  /** Returns whether two nodes are on one host, so that no firewall can be between them. Default: all are. */
+  isSameHost?(a: PeerId, b: PeerId): boolean
+}
 
 /**
  * Determines whether this node is in the majority of its cluster.
@@ -57,8 +64,7 @@ const TIMER = { period: 0, poll: 1, lease: 2, arrival: 3 } as const
  * sources and limitations.
  */
 export class PartitionGuard implements Layer<PartitionMessage> {
-  readonly eventTypes: readonly string[] = ['member-joined', 'member-gone']
-  readonly views: ViewRecords = new ViewRecords(() => this.#hurryLease())
+  readonly eventTypes: readonly string[] = ['member-joined']
   /** The members that no connection reaches. They count as being behind a partition. */
   readonly ignored: Set<PeerId> = new Set()
   readonly #env: Env<PartitionMessage>
@@ -71,16 +77,12 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   readonly #agreement: ConfigurationAgreement
   readonly #links: LinkMonitor
   readonly #round: RepairRound
-  readonly #leases: Leases
-  readonly #holder: LeaseHolder
+  readonly #owner: GuardOwner
   /**
    * In strict mode, a quorum must have more than `#minSize / 2` members. `#minSize` starts at `expected`, and
    * `removeMissing` can lower it.
    */
   #minSize: number
-  /** The timer for renewing the lease or noticing its expiry. Set only while this node wants a lease. */
-  #leaseTimer: TimerId | undefined
-  #reportedTerm = 0
   /** When each missing voter last refused a connection. Used by `#replaceCrashed`. */
   #refusals = new Map<InstanceId, number>()
   #record: InstanceRecord
@@ -113,7 +115,6 @@ export class PartitionGuard implements Layer<PartitionMessage> {
   /**
    * @param data - Returns the progress of this node's data repair. Without it, healing has only the membership phase.
    * @param pins - Required if peer ids can be reassigned, as they are in production.
-   * @param holder - Needed for {@link setLeaseWanted}.
    * @throws {HearsayError} `ERR_BAD_OPTION` if an option is invalid.
    */
   constructor(
@@ -122,22 +123,21 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     options: PartitionSettings<PeerId>,
     data?: () => RepairProgress,
     pins?: PeerPins,
-    holder: LeaseHolder = { instance: 0, elapsed: () => env.now(), wallClock: () => 0, liveInstances: () => new Set() },
+    owner: GuardOwner = { instance: 0, liveInstances: () => new Set() },
   ) {
     this.#env = env
     this.#sampler = sampler
     this.#options = partitionOptions(options)
     this.#data = data
     this.#random = () => env.random()
-    this.#holder = holder
+    this.#owner = owner
     this.#startedAt = env.now()
     this.#minSize = this.#options.expected
-    this.#instanceId = holder.isStrict ? holder.instance : randomUint48(this.#random) // which the transport can check
+    this.#instanceId = owner.isStrict ? owner.instance : randomUint48(this.#random) // which the transport can check
     this.#table = new InstanceTable(this.#options, pins, (id) => this.#agreement.voters.has(id))
     this.#agreement = new ConfigurationAgreement(this.#instanceId, this.#options.expected, this.#table)
     this.#links = new LinkMonitor(this.#instanceId, this.#table, LINK_SILENCE_PERIODS * this.#options.periodMs)
     this.#round = new RepairRound(env.self, this.#table, sampler, this.#options)
-    this.#leases = new Leases(holder, this.#options)
     this.#record = {
       instanceId: this.#instanceId,
       peer: env.self,
@@ -176,27 +176,9 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     return neighbors.every((peer) => informed.some((record) => record.peer === peer))
   }
 
-  /** This node's quorum lease, which hash rings use to guarantee exclusive ownership. */
-  get lease(): QuorumLease {
-    return this.#leases
-  }
-
   /** Whether this node can stop announcing its departure. */
   get isDepartureConfirmed(): boolean {
     return this.#hasLeft && this.#departure?.isConfirmed(this.#env.now()) === true
-  }
-
-  /**
-   * Requests a lease and keeps renewing it, or releases it if `isWanted` is false. Release the lease only after all
-   * work that depends on it has ended.
-   */
-  setLeaseWanted(isWanted: boolean): void {
-    if (isWanted === (this.#leaseTimer !== undefined)) return
-    if (isWanted) return this.#keepLease()
-    this.#env.clearTimer(this.#leaseTimer as TimerId)
-    this.#leaseTimer = undefined
-    this.#sendRenewal({ lease: this.#leases.release(), isCensus: false })
-    this.#reportLease(false)
   }
 
   /**
@@ -228,15 +210,11 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     this.#updatePresent(this.#env.now()) // before the first period, not even this node is listed
     this.#minSize = Math.min(this.#minSize, this.#countLive(instanceIds(this.#present)))
     this.#agreement.force(randomUint48(this.#random), instanceIds(this.#present))
-    const live = this.#holder.liveInstances()
-    this.views.markExited((instance) => instance !== this.#holder.instance && !live.has(instance))
   }
 
   /** Adds a member to {@link ignored}, or removes it. */
   setReachable(peer: PeerId, isReachable: boolean): void {
-    if (isReachable) return void this.ignored.delete(peer)
-    this.ignored.add(peer)
-    this.onEvent({ type: 'member-gone' })
+    this.ignored[isReachable ? 'delete' : 'add'](peer)
   }
 
   /** Reports that the address of a missing voter has refused a connection. */
@@ -268,7 +246,6 @@ export class PartitionGuard implements Layer<PartitionMessage> {
       this.#isOnProbation = false
       return this.#arrive(true)
     }
-    if (kind === TIMER.lease) return this.#keepLease()
     if (kind === TIMER.poll) {
       this.#setPollTimer(TIMER.poll)
       return this.#depart(true)
@@ -276,7 +253,6 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     this.#env.setTimer(this.#options.periodMs, TIMER.period, 0)
     const now = this.#env.now()
     const returned = this.#table.sweep(now)
-    this.#leases.sweep()
     this.#updatePresent(now)
     if (this.#minSize < this.#options.expected)
       this.#minSize = Math.max(
@@ -302,14 +278,10 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     if (this.ignored.has(peer)) return
     if (!isValidPartitionMessage(message, this.#options.maxMembers) || !this.#counters.admits(highestCounter(message)))
       return this.#emit({ type: 'input-rejected', code: 'ERR_OUT_OF_RANGE' })
-    if (message.tag === PARTITION_TAGS.renew) return this.#onRenewal(peer, message)
-    if (message.tag === PARTITION_TAGS.grant) return this.#onGrant(message.from, message.round)
     const now = this.#env.now()
     for (const sighting of message.sightings) this.#merge(sighting, now)
     this.#table.onDirectMessage(message.from, now)
-    const knowsAllLeases = this.#leases.merge(message.leases ?? [])
-    const knowsAllViews = this.views.merge(message.views)
-    if ('agreed' in message) this.#onConfigurations(peer, message, knowsAllLeases, knowsAllViews, now)
+    if ('agreed' in message) this.#onConfigurations(peer, message, now)
     else this.#onSightings(peer, message)
     this.#updateViewEarly(now)
     if (this.#isOnProbation && this.#arrival === undefined && this.#isThirdNode(now)) this.#arrive(true)
@@ -317,17 +289,13 @@ export class PartitionGuard implements Layer<PartitionMessage> {
 
   onEvent(event: LayerEvent): void {
     if (event.type === 'lag') this.#onLag((event as LagEvent).ms)
-    else if (event.type === 'member-gone') {
-      this.#leases.onMemberGone()
-      this.#hurryLease()
-    } else if (event.type === 'member-joined' && this.#contacts++ < FIRST_CONTACTS)
+    else if (event.type === 'member-joined' && this.#contacts++ < FIRST_CONTACTS)
       this.#sendRecords((event as MemberJoinedEvent).member.peer, PARTITION_TAGS.request)
   }
 
   checkInvariants(): void {
     this.#agreement.checkInvariants()
     this.#table.checkInvariants()
-    this.#leases.checkInvariants(this.#leaseTimer !== undefined)
     invariant(this.#arrival === undefined || this.#arrivalTimer !== undefined, 'a request for a vote has a timer')
   }
 
@@ -344,55 +312,6 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     this.#updateOwnRecord()
     this.#updatePresent(this.#env.now())
     this.#updateView(this.#env.now())
-    this.#reportLease(false)
-    this.#hurryLease()
-  }
-
-  /** Renews the lease when renewal is due, and sets a timer for its expiry. */
-  #keepLease(): void {
-    const leases = this.#leases
-    if ((leases.isDue || this.views.isDue) && this.#agreement.agreed.number > 0) {
-      const request = leases.request()
-      this.#sendRenewal({ ...request, views: this.views.request(request.lease.round) })
-      this.#onGrant(this.#instanceId, request.lease.round, this.views.all)
-    }
-    this.#reportLease(false)
-    const { tickMs } = leases
-    for (const instance of leases.overdue(tickMs)) this.#emit({ type: 'holder-silent', instance })
-    const delayMs = Math.min(tickMs, Math.ceil(leases.expiresInMs))
-    this.#leaseTimer = this.#env.setTimer(Math.max(0, delayMs), TIMER.lease, 0)
-  }
-
-  #hurryLease(): void {
-    if (this.#leaseTimer === undefined) return
-    this.#env.clearTimer(this.#leaseTimer)
-    this.#leaseTimer = this.#env.setTimer(0, TIMER.lease, 0)
-  }
-
-  #sendRenewal(request: Pick<Renewal, 'lease' | 'isCensus' | 'views'>): void {
-    const message: Renewal = { tag: PARTITION_TAGS.renew, agreed: this.#agreement.agreed.number, ...request }
-    const channel = message.views === undefined ? 'datagram' : packetChannel(this.#env, message)
-    for (const peer of this.#sampler.neighbors) this.#env.send(peer, message, channel)
-  }
-
-  #onRenewal(peer: PeerId, { lease, isCensus, agreed, views }: Renewal): void {
-    if (!this.#leases.merge([lease], true) || lease.remainingMs <= 0 || this.#hasLeft) return
-    invariant(this.#leases.hasRecorded(lease), 'a voter records a lease before it grants it')
-    if (!this.views.merge(views)) this.#emit({ type: 'input-rejected', code: 'ERR_OUT_OF_RANGE' })
-    if (isCensus || views !== undefined || this.#mayBeBehind({ agreed, votes: [] }))
-      this.#sendConfigurations([peer], PARTITION_TAGS.configurations, lease.round)
-    else this.#env.send(peer, { tag: PARTITION_TAGS.grant, from: this.#instanceId, round: lease.round }, 'datagram')
-  }
-
-  /** @param views - The voter's view records, which this node has merged. */
-  #onGrant(voter: InstanceId, round: number, views?: readonly ViewRecord[]): void {
-    const isQuorum = (voters: ReadonlySet<InstanceId>): boolean => {
-      if (!this.#agreement.isStrictMajority(voters) || !this.#hasMinSize(voters)) return false
-      invariant(!this.#agreement.isOutnumbered(voters), 'a lease needs the grants of more than half of the voters')
-      return true
-    }
-    const isWritten = views !== undefined && this.views.onGrant(voter, round, views, isQuorum)
-    this.#reportLease(this.#leases.onGrant(voter, round, isQuorum) || isWritten)
   }
 
   /**
@@ -400,18 +319,12 @@ export class PartitionGuard implements Layer<PartitionMessage> {
    * Liveness comes from the member list, because relayed heartbeats could be forged.
    */
   #hasMinSize(instances: ReadonlySet<InstanceId>): boolean {
-    return !this.#holder.isStrict || 2 * this.#countLive(instances) > this.#minSize
+    return !this.#owner.isStrict || 2 * this.#countLive(instances) > this.#minSize
   }
 
   #countLive(instances: ReadonlySet<InstanceId>): number {
-    const live = this.#holder.liveInstances()
+    const live = this.#owner.liveInstances()
     return [...instances].filter((id) => id === this.#instanceId || live.has(id)).length
-  }
-
-  #reportLease(hasChanged: boolean): void {
-    const { term } = this.#leases
-    if (hasChanged || term !== this.#reportedTerm) this.#emit({ type: 'lease' })
-    this.#reportedTerm = term
   }
 
   #onSightings(peer: PeerId, { tag, from }: Sightings): void {
@@ -423,18 +336,10 @@ export class PartitionGuard implements Layer<PartitionMessage> {
       this.#sendConfigurations([peer], PARTITION_TAGS.configurations)
   }
 
-  #onConfigurations(
-    peer: PeerId,
-    message: Configurations,
-    knowsAllLeases: boolean,
-    knowsAllViews: boolean,
-    now: number,
-  ): void {
+  #onConfigurations(peer: PeerId, message: Configurations, now: number): void {
     const knowsAllProposals = this.#agreement.learn(message.agreed, message.proposed)
     for (const ended of knowsAllProposals ? message.ended : [])
       if (ended.instanceId !== this.#instanceId) this.#table.end(ended, now)
-    if (message.granted !== undefined && knowsAllProposals && knowsAllLeases)
-      this.#onGrant(message.from, message.granted, knowsAllViews ? message.views : undefined)
     if (message.tag === PARTITION_TAGS.poll) {
       this.#agreement.step()
       this.#updateOwnRecord()
@@ -491,7 +396,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
       agreement.step()
       const running = this.#wantsVote(now) ? this.#arrival.running(this.#sampler.neighbors, now) : undefined
       const isDue = !this.#isOnProbation || this.#isThirdNode(now)
-      if (running !== undefined && isDue && this.#mayPropose(running)) agreement.proposeUnlessVoting(running)
+      if (running !== undefined && isDue && this.#agreement.isMajority(running)) agreement.proposeUnlessVoting(running)
       agreement.step()
     }
     if (this.#arrival === undefined) return
@@ -503,19 +408,6 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     if (isOver) this.#arrival = undefined
     else this.#arrivalTimer ??= this.#setPollTimer(TIMER.arrival)
     this.#updateViewEarly(now)
-  }
-
-  /**
-   * Returns whether `instances` may become the next configuration. If they are a majority only because other voters
-   * have crashed, the leases that those voters may have granted must first end.
-   */
-  #mayPropose(instances: ReadonlySet<InstanceId>): boolean {
-    const agreement = this.#agreement
-    if (!agreement.isMajority(instances)) return false
-    const { voters } = agreement
-    const mayHaveGranted = ({ instanceId, hasLeft, ageMs }: EndedInstance): boolean =>
-      voters.has(instanceId) && !hasLeft && ageMs <= this.#leases.longestMs
-    return agreement.isStrictMajority(instances) || !this.#table.ended(voters, this.#env.now()).some(mayHaveGranted)
   }
 
   #startDeparture(): void {
@@ -540,7 +432,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     const { highest } = this.#agreement.vote
     if (!this.#hasLeft) {
       this.#agreement.step()
-      if (departure.handOver(peers, now, (running) => this.#mayPropose(running))) return this.leave()
+      if (departure.handOver(peers, now)) return this.leave()
       this.#agreement.step()
     }
     if (isPollDue || this.#agreement.vote.highest > highest) {
@@ -579,7 +471,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
       !isKnown &&
       (agreed.number > 0 || this.#wantsVote(now)) &&
       this.#areNewcomersRunning(instances) &&
-      this.#mayPropose(instances)
+      this.#agreement.isMajority(instances)
     )
       this.#agreement.propose(instances)
     this.#agreement.step()
@@ -602,7 +494,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     for (const instanceId of missing) {
       const peer = this.#table.record(instanceId)?.peer
       const hasWitness = (at: PeerId): boolean =>
-        this.#present.some((one) => this.#holder.isSameHost?.(one.peer, at) ?? true)
+        this.#present.some((one) => this.#owner.isSameHost?.(one.peer, at) ?? true)
       if (peer !== undefined && hasWitness(peer)) this.#emit({ type: 'voter-missing', instanceId, peer })
       else this.#refusals.set(instanceId, Number.NEGATIVE_INFINITY)
     }
@@ -776,16 +668,8 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     const sightings = [{ record: this.#record, ageMs: 0 }, ...others]
     for (let at = 0; at < sightings.length; at += MAX_SIGHTINGS) {
       const part = sightings.slice(at, at + MAX_SIGHTINGS)
-      const leases = part.some(({ record }) => record.votes.length > 0) ? this.#leases.records() : undefined
-      const views = leases && this.views.all
-      const message = {
-        tag: at === 0 ? tag : PARTITION_TAGS.more,
-        from: this.#instanceId,
-        sightings: part,
-        leases,
-        views,
-      }
-      this.#env.send(peer, message, views === undefined ? 'datagram' : packetChannel(this.#env, message))
+      const message = { tag: at === 0 ? tag : PARTITION_TAGS.more, from: this.#instanceId, sightings: part }
+      this.#env.send(peer, message, 'datagram')
     }
   }
 
@@ -801,7 +685,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
     return this.#table.ended(voters, this.#env.now()).length > 0
   }
 
-  #sendConfigurations(peers: readonly PeerId[], tag: Configurations['tag'], granted?: number): void {
+  #sendConfigurations(peers: readonly PeerId[], tag: Configurations['tag']): void {
     const { agreed, proposed, voters } = this.#agreement
     const from = this.#instanceId
     const newcomers = this.#table
@@ -809,17 +693,7 @@ export class PartitionGuard implements Layer<PartitionMessage> {
       .filter(({ record: { instanceId: id } }) => id !== from && voters.has(id) && !agreed.members.includes(id))
     const sightings = [{ record: this.#record, ageMs: 0 }, ...newcomers].slice(0, MAX_SIGHTINGS)
     const ended = this.#table.ended(new Set([from, ...voters]), this.#env.now())
-    const message: Configurations = {
-      tag,
-      from,
-      sightings,
-      agreed,
-      proposed,
-      ended,
-      leases: this.#leases.records(),
-      views: this.views.all,
-      granted,
-    }
+    const message: Configurations = { tag, from, sightings, agreed, proposed, ended }
     for (const peer of peers)
       if (this.#sampler.includes?.(peer) !== false) this.#env.send(peer, message, packetChannel(this.#env, message))
   }

@@ -83,6 +83,7 @@ class Peer {
   /** Whether the peer will open the ring once all members have answered it. */
   isWaiting = false
   isBusy = false
+  cluster = 0
   seen = 0
   /** The member versions that the peer has reported but this node has not seen yet. */
   missing: readonly MemberVersion[] = []
@@ -156,6 +157,7 @@ export class Ownership implements ShardOwnership {
   #firstVersion: number
   /** The last recorded term of this node's quorum lease. Confirmations from peers are valid only within one term. */
   #term = 0
+  #cluster = 0
   #placement: Placement | undefined
   #isOpen = true
   /** Whether this node still tells its peers that it has the ring closed. See {@link waitForPeers}. */
@@ -185,6 +187,7 @@ export class Ownership implements ShardOwnership {
   ) {
     this.#lease = lease
     this.#term = this.term
+    this.#cluster = lease?.cluster ?? 0
     this.#context = context
     this.ring = ring
     this.#timerKey = timerKey
@@ -253,10 +256,8 @@ export class Ownership implements ShardOwnership {
 
   /** The names of the members that own keys without a lease, although this node needs one. */
   get unleased(): string[] {
-    const lease = this.#lease
-    if (lease?.knowsAllHolders !== true) return []
-    return [...this.#peers.values()].flatMap(({ candidate: owner, instance }) =>
-      owner !== undefined && owner.weight > 0 && !lease.hasRequested(instance) ? owner.name : [],
+    return [...this.#peers.values()].flatMap(({ candidate: owner, cluster }) =>
+      this.#cluster !== 0 && cluster === 0 && owner !== undefined && owner.weight > 0 ? owner.name : [],
     )
   }
 
@@ -419,8 +420,10 @@ export class Ownership implements ShardOwnership {
    */
   onLease(): boolean {
     const previous = this.#term
+    const cluster = this.#cluster
     this.#term = this.term
-    if (this.#term === previous) this.#review()
+    this.#cluster = this.#lease?.cluster ?? 0
+    if (this.#term === previous && this.#cluster === cluster) this.#review()
     else this.reset()
     return previous > 0 && this.#term !== previous
   }
@@ -468,6 +471,7 @@ export class Ownership implements ShardOwnership {
       const status = {
         ...closedStatus(this.ring, this.#version, confirms ? peer.version : 0),
         isOpen,
+        cluster: this.#cluster,
         weight: this.#self.weight,
         claims: [...this.#self.claims].map(([shard, generation]) => ({ shard, generation })),
         held: heldForPeer,
@@ -507,8 +511,12 @@ export class Ownership implements ShardOwnership {
     this.#review()
   }
 
-  onStatus(from: PeerId, status: RingStatus): void {
+  onStatus(from: PeerId, received: RingStatus): void {
     const { env } = this.#context
+    // The rings of two clusters must not merge, so for each the other's members have the ring closed.
+    const isForeign = this.#cluster !== 0 && received.cluster !== 0 && received.cluster !== this.#cluster
+    const { version, seen, wantsReply } = received
+    const status = isForeign ? { ...closedStatus(this.ring, version, seen), wantsReply } : received
     const peer = this.#peers.get(from)
     const now = env.now()
     if (peer === undefined) return
@@ -519,6 +527,7 @@ export class Ownership implements ShardOwnership {
     if (isNew || held.size < peer.held.size) Object.assign(peer, NOT_WAITING) // progress restarts the timeout
     peer.isReplyDue ||= status.wantsReply || (isNew && (status.isOpen || peer.candidate !== undefined))
     peer.seen = status.seen
+    peer.cluster = status.cluster
     peer.isBusy = status.isOpen && status.isBusy
     peer.isWaiting = !status.isOpen && status.isBusy
     for (const instance of status.left) this.#context.gone.set(instance, true)
@@ -711,6 +720,7 @@ function hashOf({ instance, version }: MemberVersion): number {
 /** Returns the status to report for a ring that is not open on this member. */
 export function closedStatus(ring: string, version: number, seen: number): RingStatus {
   const nothing = {
+    cluster: 0,
     weight: 0,
     claims: [],
     held: [],

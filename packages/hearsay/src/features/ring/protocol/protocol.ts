@@ -31,6 +31,8 @@ export interface RingStatus {
   readonly tag: typeof RING_TAGS.status
   readonly ring: string
   readonly isOpen: boolean
+  /** The cluster whose quorum the sender needs for this ring, or 0 if it needs none or knows none. */
+  readonly cluster: number
   /** Increases when the sender opens a ring, or when the sender's weight or shard claims change. */
   readonly version: number
   readonly weight: number
@@ -98,12 +100,13 @@ export const RING_PROTOCOL: Protocol<RingMessage, RingEvent> = {
   id: 37,
   bypassesQuarantine: true,
   excludesVisitors: true,
-  version: 4,
+  version: 5,
   tags: RING_TAGS,
   codecs: {
     [RING_TAGS.status]: record({
       ring: TEXT,
       isOpen: FLAG,
+      cluster: UINT,
       version: UINT,
       weight: FLOAT,
       claims: list(record({ shard: UINT, generation: UINT }), MAX_CLAIMS),

@@ -5,7 +5,7 @@ import type { Ballot } from '../../../core/ports.ts'
 import type { RecordStorage, StorageWrite } from '../../../core/record-storage.ts'
 import { History } from './history.ts'
 import { type LinkRecord, readRecord, writeRecord } from './records.ts'
-import { type Clock, MAX_TIME_US, ShardCopy } from './shard-copy.ts'
+import { type Clock, isMark, MAX_TIME_US, ShardCopy } from './shard-copy.ts'
 import type { Shard, ShardTable } from './shard-table.ts'
 import { SHARD_COUNT } from './shards.ts'
 import { TUNING, until, type Work } from './work.ts'
@@ -98,6 +98,8 @@ export class Disk {
    * set, because each snapshot names its view.
    */
   view: Ballot | undefined
+  /** Whether the changes that only mark a copy with a view are stored too. See README.md. */
+  storesMarks = false
   readonly #storage: RecordStorage
   readonly #table: ShardTable
   readonly #owner: DiskOwner
@@ -187,6 +189,18 @@ export class Disk {
     const steps = this.#changed.has(id) ? this.#changed.get(id) : this.#logs.has(id) ? [] : undefined
     this.#changed.set(id, step && steps && steps.push(step) <= MAX_STEPS ? steps : undefined)
     this.#schedule(isLazy)
+  }
+
+  /** Like {@link onChange}, for an owner's write. */
+  onWrite(record: Extract<Step, { readonly type: 'change' }>, isLazy: boolean): void {
+    if (this.storesMarks || !isMark(record.change)) this.onChange(record.shard, isLazy, record)
+  }
+
+  /** Returns whether a stored copy that has not been loaded has shards from outside a history. */
+  hasStranger(history: History): boolean {
+    const isStranger = ({ history: stored, ids, storage }: StoredCopy): boolean =>
+      history.isStrangerTo(stored, ids) && pagesOf(storage, '').next().done === false
+    return [...this.#unread.keys()].some(isStranger)
   }
 
   /** Returns whether a shard has changes that would not survive a crash. */

@@ -124,8 +124,8 @@ export class Eviction {
   }
 
   /** Makes room for one more tombstone. */
-  limitTombstones(max: number): void {
-    for (let i = 0; i < 2 && this.#table.tombstones > max; i++) this.#evictNext('tombstone', this.#request)
+  limitTombstones(max: number, added = 1): void {
+    for (let i = 0; i <= added && this.#table.tombstones > max; i++) this.#evictNext('tombstone', this.#request)
   }
 
   /** Handles a backup's request to evict an entry. Refuses if the backup has missed a write or a read of the entry. */

@@ -29,7 +29,7 @@ interface PastView {
 }
 
 /** A past view from which so many members are missing that some shard may have lost all of its copies. */
-interface Outage {
+export interface Outage {
   readonly view: View
   readonly missing: ReadonlySet<number>
   /** Those of the missing members that will not return. */
@@ -71,6 +71,13 @@ export class History {
     return this.#views.reduce((highest, { view }) => Math.max(highest, view.number), this.#settled)
   }
 
+  /** The cluster whose voters have recorded the last settled view, or else all views. It is 0 if there is none. */
+  get cluster(): number {
+    const settled = this.#views.filter(({ view }) => view.number === this.#settled)
+    const clusters = new Set((settled.length > 0 ? settled : this.#views).map(({ view }) => view.cluster))
+    return clusters.size === 1 ? Math.max(...clusters) : 0
+  }
+
   /** Returns whether this history has the given view or a later one. A later view inherits the earlier history. */
   includes({ number, digest }: Ballot): boolean {
     return this.#views.some(({ view }) => view.number > number || (view.number === number && view.digest === digest))
@@ -96,12 +103,18 @@ export class History {
   /**
    * Merges another history into this one. The history with the later settled view takes precedence. The older history
    * may come from the other side of a partition, so its views with disks are kept until their writes are collected.
+   * That does not apply if voters have recorded the later view.
+   * @param cluster - The cluster of this node's voters. Its history takes precedence over that of any other cluster.
    */
-  merge(other: History): void {
+  merge(other: History, cluster = 0): void {
+    const isForeign = (a: History, b: History): boolean => b.cluster === cluster && ![0, cluster].includes(a.cluster)
+    if (cluster !== 0 && isForeign(other, this)) return
+    if (cluster !== 0 && isForeign(this, other)) this.clear()
     const [older, newer] = other.#settled > this.#settled ? [this, other] : [other, this]
     const others = older.#views
+    const mayDiverge = newer.cluster === 0
     const isDiverged = ({ view }: PastView): boolean =>
-      view.hasDisks && view.number <= older.#settled && !newer.hasCollected(view) && !newer.#find(view)
+      mayDiverge && view.hasDisks && view.number <= older.#settled && !newer.hasCollected(view) && !newer.#find(view)
     const remaining = newer.#views.flatMap(({ view, uncollected }) => {
       if (!view.hasDisks || !older.hasCollected(view)) return { view, uncollected }
       const left = [...uncollected].filter((id) => older.#find(view)?.uncollected.has(id))
@@ -114,6 +127,30 @@ export class History {
     this.#collect(other.#collected)
     for (const id of other.exited) this.exited.add(id)
     for (const id of other.timedOut) this.timedOut.add(id)
+  }
+
+  /** Forgets all views. */
+  clear(): void {
+    this.#views = []
+    this.#settled = this.#forgotten = 0
+    for (const known of [this.#collected, this.exited, this.timedOut]) known.clear()
+  }
+
+  /**
+   * Returns whether a stored history has a settled view that is no part of this one, although voters have recorded this
+   * one. The stored copy may then have keys that this cluster has never had.
+   */
+  isStrangerTo(stored: History, ids: readonly number[]): boolean {
+    const last = stored.#views.find(({ view }) => view.number === stored.#settled)?.view
+    const isOther = this.#settled > 0 && this.cluster !== 0 && stored.cluster !== this.cluster
+    return isOther && last !== undefined && !this.hasCollected(last) && !ids.some((id) => this.has(id))
+  }
+
+  /** Returns whether a view after the last settled one has a missing member, whose copies may rival those of `current`. */
+  hasInterruptedView(current: View, present: ReadonlySet<number>): boolean {
+    const isInterrupted = ({ number, digest, members }: View): boolean =>
+      number > this.#settled && digest !== current.digest && members.some(({ id }) => !present.has(id))
+    return this.#views.some(({ view }) => isInterrupted(view))
   }
 
   /**
@@ -151,6 +188,11 @@ export class History {
     )
   }
 
+  /** Returns whether a machine is in any of the views. */
+  hasMachine(machine: number): boolean {
+    return this.#views.some(({ view }) => view.members.some((member) => member.machine === machine))
+  }
+
   /**
    * Returns whether some member of `current` has been running since the last completed view change. If no member has,
    * the whole cluster has restarted, and the disk of a missing member may have a later view.
@@ -182,19 +224,26 @@ export class History {
         view.number <= this.#settled &&
         view.placement.candidates.some(({ id }) => uncollected.has(id) && ids.includes(id)),
     )
+    const { cluster } = this
+    const isCollected = (view: Ballot): boolean =>
+      cluster === 0 ? this.hasCollected(view) : view.number < this.#settled
     return (shard, storedIn) =>
-      this.hasCollected(storedIn) &&
-      !wanting.some(({ view, uncollected }) => !this.hasCollected(view) || view.isOnlyOn(shard, uncollected))
+      isCollected(storedIn) &&
+      !wanting.some(({ view, uncollected }) => !isCollected(view) || view.isOnlyOn(shard, uncollected))
   }
 
   /**
    * Returns whether a member's copy of a shard is no longer needed. That is the case if a later view change has
    * finished without the member, and the shard is not waiting for that member to return.
+   * @param storedIds - The ids of the stored copies that the member has open, and of their earlier processes.
    */
-  hasReplaced({ id, receivedIn }: LocalCopy, member: number): boolean {
+  hasReplaced({ id, receivedIn }: LocalCopy, member: number, storedIds: readonly number[]): boolean {
     const isWanted = ({ view, uncollected }: PastView): boolean =>
-      uncollected.has(member) &&
-      (view.number === this.#settled || (view.number < this.#settled && view.isOnlyOn(id, uncollected)))
+      view.number === this.#settled
+        ? uncollected.has(member)
+        : view.number < this.#settled &&
+          [member, ...storedIds].some((one) => uncollected.has(one)) &&
+          view.isOnlyOn(id, uncollected)
     return receivedIn < this.#settled && !this.#views.some(isWanted)
   }
 

@@ -3,11 +3,11 @@ import type { Placement } from '../../../core/placement.ts'
 import type { Disk } from './disk.ts'
 import type { Outages } from './history.ts'
 import type { Link, Participant, WriteMode } from './link.ts'
+import type { Offer } from './records.ts'
 import {
   type Change,
   type Dot,
   type Entry,
-  isMark,
   isNewer,
   MAX_WRITER,
   type ShardCopy,
@@ -31,11 +31,8 @@ export type Availability = 'foreign' | 'collected' | 'fetching' | 'unavailable' 
 /** The services that a {@link Primary} needs from its map. */
 export interface PrimaryOwner {
   readonly name: string
-  /**
-   * True with `requireQuorum`, where the copies of a shard cannot diverge, and the newest copy wins. Otherwise copies
-   * can diverge during a partition, and are merged.
-   */
-  readonly isExclusive: boolean
+  /** See `ReplicaContext.isOrdered`. */
+  isOrdered(): boolean
   random(): number
   /** Returns the map's clock, in microseconds. */
   time(): number
@@ -143,9 +140,9 @@ export class Primary {
     return empty
   }
 
-  /** Returns the stamp of a shard's next change. With `requireQuorum`, all owners use the writer id 0. */
+  /** Returns the stamp of a shard's next change. If copies cannot diverge, all owners use the writer id 0. */
   nextStamp(shard: Shard): Stamp {
-    shard.writer ??= this.#owner.isExclusive ? 0 : 1 + (this.#owner.random() % MAX_WRITER)
+    shard.writer ??= this.#owner.isOrdered() ? 0 : 1 + (this.#owner.random() % MAX_WRITER)
     const version = Math.max(this.#owner.time(), shard.latest.version + 1)
     return { view: shard.preparedIn, writer: shard.writer, version }
   }
@@ -169,7 +166,7 @@ export class Primary {
     for (const link of backups)
       if (this.isExcused(link)) link.sendUnstored(record, write)
       else link.send(record, write)
-    if (!isMark(change)) disk?.onChange(id, mode === 'lazy', record)
+    disk?.onWrite(record, mode === 'lazy')
     if (disk?.isBehind(id) === true) disk.afterStored(onStored, mode === 'lazy')
     else onStored()
   }
@@ -183,12 +180,15 @@ export class Primary {
   }
 
   /**
-   * Removes a key from this node's copy alone. The copies then differ as after a partition, so call it only before this
-   * node offers its copies.
+   * Removes a key from this node's copy alone. Call it only before this node offers its copies. They then differ as after
+   * a partition, or else this copy counts as newer than the equal ones, but as older than any with a further write.
    */
   discard(shard: Shard, key: string): void {
     if (shard.state !== 'backup') this.demote(shard)
-    const stamp = { ...this.nextStamp(shard), view: shard.copy.view }
+    const { view, writer, version } = shard.copy
+    const stamp = this.#owner.isOrdered()
+      ? { view, writer: Math.min(MAX_WRITER, writer + 1 + (this.#owner.random() % 4096)), version }
+      : { ...this.nextStamp(shard), view }
     this.#table.apply(shard, { ...stamp, entries: [[key, undefined]], result: undefined })
     this.disk?.onChange(shard.id)
   }
@@ -236,7 +236,7 @@ export class Primary {
    * Returns the copy that replaces this node's copy of a shard, given that `theirs` has changes that this node lacks.
    */
   merge(shard: Shard, theirs: ShardCopy): ShardCopy {
-    if (this.#owner.isExclusive || theirs.covers(shard.copy)) return theirs
+    if (this.#owner.isOrdered() || theirs.covers(shard.copy)) return theirs
     const next = this.nextStamp(shard)
     const dot = { writer: next.writer, version: Math.max(next.version, theirs.version + 1) }
     return shard.copy.merged(theirs, dot, (...entries) => this.#owner.resolve(dot, ...entries))
@@ -292,19 +292,22 @@ export class Primary {
   }
 
   #lacks({ copy }: Shard, offer: Stamp): boolean {
-    return this.#owner.isExclusive ? isNewer(offer, copy) : !copy.covers(offer)
+    return this.#owner.isOrdered() ? isNewer(offer, copy) : !copy.covers(offer)
   }
 
   #fetch(shard: Shard, takeover: Takeover): void {
     const { id, copy } = shard
     const equal: Link[] = []
+    let newest: { readonly link: Link; readonly offer: Offer } | undefined
     for (const { link, offers } of takeover.participants) {
       const offer = offers.get(id)
-      if (offer !== undefined && this.#lacks(shard, offer)) {
-        takeover.fetchingBytes += offer.bytes
-        return link.send({ type: 'fetch', shard: id })
-      }
-      if (offer?.view === copy.view && copy.isAt(offer)) equal.push(link)
+      if (offer === undefined) continue
+      if (this.#lacks(shard, offer) && (newest === undefined || isNewer(offer, newest.offer))) newest = { link, offer }
+      if (offer.view === copy.view && copy.isAt(offer)) equal.push(link)
+    }
+    if (newest !== undefined) {
+      takeover.fetchingBytes += newest.offer.bytes
+      return newest.link.send({ type: 'fetch', shard: id })
     }
     shard.enter(takeover.outages.isAwaited(id, copy) ? 'unavailable' : 'serving')
     this.#restore(shard, takeover, equal)

@@ -52,6 +52,7 @@ export const REPLICATION_EVENTS = [
   'overfull',
   'evicted',
   'failover',
+  'foreign',
   'failed',
   'loss',
   'gave-up',
@@ -68,9 +69,12 @@ type ReplicationChange =
    * - `rejected`: a batch was dropped, because it is malformed.
    * - `overfull`: a batch was dropped, because this node has no memory for it.
    * - `failover`: this node must give up its keys because of its disk, or may take keys again.
+   * - `foreign`: the data directory has keys of another cluster. The map must be closed, so that they stay there.
    * - `evicted`: this node has evicted an entry that a client had read.
    */
-  | { readonly type: 'send-due' | 'progress' | 'awaiting' | 'rejected' | 'overfull' | 'evicted' | 'failover' }
+  | {
+      readonly type: 'send-due' | 'progress' | 'awaiting' | 'rejected' | 'overfull' | 'evicted' | 'failover' | 'foreign'
+    }
   /** A member that has copies of shards has failed, instead of leaving gracefully. */
   | { readonly type: 'failed'; readonly name: string; readonly instance: number }
   /** Some keys were only on these members, which are gone. */
@@ -84,7 +88,7 @@ export const REPLICATION_PROTOCOL: Protocol<ReplicationBatch, ReplicationEvent> 
   id: 49,
   bypassesQuarantine: true,
   excludesVisitors: true,
-  version: 1,
+  version: 2,
   tags: REPLICATION_TAGS,
   codecs: {
     [REPLICATION_TAGS.batch]: record({

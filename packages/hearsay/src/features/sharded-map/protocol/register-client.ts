@@ -2,65 +2,117 @@ import { candidate } from '../../../core/placement.ts'
 import type { Ballot, ViewRecord, ViewRegister } from '../../../core/ports.ts'
 import type { Recovery } from './recovery.ts'
 import type { ReplicaContext } from './replica-context.ts'
-import { View } from './view.ts'
+import { View, type ViewMember } from './view.ts'
 import type { ViewChange } from './view-change.ts'
 import { until, type Work } from './work.ts'
 
-/** The ticks between two reads of the register while all members of the recorded view are missing. */
-const RETRY_TICKS = 25
+/** The ticks between two reads of the register while the members of the recorded view are missing. */
+const RETRY_TICKS = 12
 
-type RegisterUser = Pick<ReplicaContext, 'ownership' | 'history' | 'viewChanger'> & { readonly recovery: Recovery }
+type RegisterUser = Pick<ReplicaContext, 'ownership' | 'history' | 'viewChanger' | 'self'> & {
+  readonly recovery: Recovery
+}
+type Recorded = ViewRecord['members'][number]
 
 /**
- * Reads the last recorded view from a majority of the voters. Returns whether the view change may continue.
+ * Reads the last recorded view from a majority of the voters. Returns its record if the view change may continue.
  *
- * Every member of that view had the whole history. If one of them is present, this node has received the history from
- * it. If none is present, no holder is present either, and all shards are unavailable.
+ * Every member of that view had the whole history. If one of them is present, or its disk, this node has received the
+ * history from it. If none is present, no holder is present either, and all shards are unavailable. If all of its
+ * machines are present without the history, none has stored anything in that view.
  */
-export function* readRegister(replica: RegisterUser, change: ViewChange, register: ViewRegister): Work<boolean> {
-  const { history, recovery, viewChanger } = replica
+export function* readRegister(
+  replica: RegisterUser,
+  change: ViewChange,
+  view: View,
+  register: ViewRegister,
+): Work<ViewRecord | undefined> {
+  const { history, recovery, self } = replica
   for (;;) {
-    const record = yield* writeRegister(replica, change, register, [])
-    if (record === undefined) return false
+    const record = yield* exchange(replica, change, register, [])
+    if (record === undefined) return undefined
     const { accepted, members } = record
-    change.isBlocked = members.length > 0 && !history.includes(accepted)
-    if (!change.isBlocked) return true
-    const unknown = members.map(({ name, instance, hasExited }) => {
-      if (hasExited || recovery.hasClosed({ instance, hasDisk: false })) history.exited.add(instance)
-      return { ...candidate(name), id: instance, instance, host: '', group: '', backups: 0, hasDisk: false }
-    })
-    recovery.setAwaited(unknown.filter(({ id }) => !history.exited.has(id)))
-    if (recovery.awaited.length === 0) {
-      history.add(new View(accepted, unknown)) // so that every member reports the loss
-      viewChanger.restart()
-      return false
+    if (history.latest < register.lostBelow && (history.latest > 0 || members.length > 0)) {
+      const others = members.filter(({ machine }) => machine !== self.machine)
+      const names = others.length > 0 ? others : [{ name: 'the vanished members', machine: 0 }]
+      return void reportLoss(replica, { number: register.lostBelow, digest: 0 }, names.map(standInFor))
     }
+    if (history.includes(accepted)) return record
+    const isBusy = members.length > 0 && (yield* recovery.search(new Set(change.present)))
+    const isPresent = ({ machine, hasDisk }: Recorded): boolean =>
+      hasDisk && view.members.some((member) => member.machine === machine) && !(isBusy && machine === self.machine)
+    const absent = members.filter((member) => !isPresent(member))
+    change.isBlocked = absent.length > 0
+    if (!change.isBlocked) return record
+    const isGone = ({ machine, hasDisk, hasExited }: Recorded): boolean =>
+      hasExited ||
+      history.exited.has(machine) ||
+      register.isGivenUp(machine, accepted.number) ||
+      recovery.hasClosed({ instance: machine, hasDisk })
+    recovery.setAwaited(absent.filter((member) => !isGone(member)).map(standInFor))
+    if (recovery.awaited.length === 0) return void reportLoss(replica, accepted, absent.map(standInFor))
     yield* recovery.waitTicks(RETRY_TICKS)
   }
+}
+
+/**
+ * Records a view with a majority of the voters. Returns whether the view change may continue.
+ * @param earlier - The machines of the previous record, if this node could not store the history that leads back to them.
+ */
+export function* recordView(
+  replica: RegisterUser,
+  change: ViewChange,
+  view: View,
+  register: ViewRegister,
+  earlier: readonly Recorded[],
+): Work<boolean> {
+  const owners = view.placement.candidates.map(({ name, machine, instance, hasDisk }) => ({
+    name,
+    machine: machine || instance,
+    hasDisk,
+    hasExited: false,
+  }))
+  return (yield* exchange(replica, change, register, [...owners, ...earlier])) !== undefined
 }
 
 /**
  * Runs one phase of Paxos with the voters: the promise phase if `members` is empty, and otherwise the accept phase.
  * Returns what a majority has recorded. If another view has taken the number, starts the next view change instead.
  */
-export function* writeRegister(
+function* exchange(
   { ownership: { ring }, viewChanger }: RegisterUser,
   change: ViewChange,
   register: ViewRegister,
-  members: ViewRecord['members'],
+  members: readonly Recorded[],
 ): Work<ViewRecord | undefined> {
   const ballot = { number: change.number, digest: change.digest }
-  register.write({
-    ring,
-    promised: ballot,
-    accepted: members.length > 0 ? ballot : { number: 0, digest: 0 },
-    members,
-  })
+  register.write({ ring, promised: ballot, accepted: members.length > 0 ? ballot : { number: 0, digest: 0 }, members })
   yield* until(() => register.read(ring) !== undefined)
   const record = register.read(ring) as ViewRecord
   const isRival = ({ number, digest }: Ballot): boolean =>
     number > ballot.number || (number === ballot.number && digest !== ballot.digest)
-  if (!isRival(record.promised) && !isRival(record.accepted)) return record
+  if (!isRival(record.promised) && !isRival(record.accepted) && ballot.number > register.floor) return record
   viewChanger.restart(Math.max(record.promised.number, record.accepted.number) + 1, change.digest)
   return undefined
+}
+
+/** Adds a view whose members are all gone. In the next view change, every member drops its older copies, and reports that. */
+function reportLoss({ history, viewChanger, self }: RegisterUser, ballot: Ballot, gone: readonly ViewMember[]): void {
+  for (const { id } of gone) history.exited.add(id)
+  history.add(
+    new View(
+      ballot,
+      gone.map((member) => ({ ...member, cluster: self.cluster })),
+    ),
+  )
+  viewChanger.restart()
+}
+
+function standInFor({
+  name,
+  machine,
+  hasDisk = false,
+}: Pick<Recorded, 'name' | 'machine'> & Partial<Recorded>): ViewMember {
+  const place = { host: '', group: '', cluster: 0, machine }
+  return { ...candidate(name), ...place, id: machine, instance: machine, backups: 0, hasDisk }
 }

@@ -7,27 +7,27 @@ import type { Link } from './link.ts'
 import type { Primary, PrimaryOwner } from './primary.ts'
 import type { ReplicationBatch, ReplicationEvent } from './protocol.ts'
 import type { ReplicaStatus } from './replica-status.ts'
-import type { ShardTable } from './shard-table.ts'
+import type { Shard, ShardTable } from './shard-table.ts'
 import type { Replica } from './view.ts'
 import type { ViewChange } from './view-change.ts'
 
 /** The services that `Replication` needs from its plugin. */
 export interface ReplicationOwner
-  extends Omit<Replica, 'id' | 'group' | 'hasDisk'>,
+  extends Pick<Replica, 'host' | 'backups'>,
     Pick<PrimaryOwner, 'resolve'>,
     Pick<EvictionOwner, 'maxBytes' | 'favorsUsed'> {
   readonly instance: number
   /** The memory beyond which this node accepts nothing from other members, because the process would not survive it. */
   fatalBytes(): number
   wallClock(): number
-  /** Set with `requireQuorum`. */
+  /** Undefined with `requireQuorum: false`. */
   readonly register: ViewRegister | undefined
   /** Returns a monotonic time in milliseconds that keeps advancing while the process is paused. */
   elapsed(): number
   hasQuorum(): boolean
   /** Returns for how long this node has suspected a member that has not answered since, in milliseconds. */
   silentMs(instance: number): number
-  /** Returns whether a member of the cluster has gone silent less than `SILENCE_MS` ago, and may return. */
+  /** Returns whether a member of the cluster has gone silent less than `OUTAGE_MS` ago, and may return. */
   hasSilentMembers(): boolean
   /** Returns how long this node has waited for its seeds, in milliseconds. */
   seedWaitMs(): number
@@ -46,6 +46,12 @@ export interface ReplicaContext {
   readonly ownership: ShardOwnership
   readonly owner: ReplicationOwner
   readonly self: Replica
+  /**
+   * Whether the voters have put the map's views in one order, so that the newest copy of a shard has every acknowledged
+   * write. Otherwise copies can diverge, and are merged. That includes the first view of a map that was stored without a
+   * quorum.
+   */
+  readonly isOrdered: boolean
   readonly status: Readonly<ReplicaStatus>
   readonly links: ReadonlyMap<PeerId, Link>
   readonly history: History
@@ -57,6 +63,8 @@ export interface ReplicaContext {
   readonly isAlone: boolean
   readonly isClosed: boolean
   readonly hasDiskFailed: boolean
+  /** Discards this node's copy of a shard. */
+  drop(shard: Shard): void
   /** Asks for a flush, which continues the view change. */
   wake(): void
   emit(type: PlainEvent): void

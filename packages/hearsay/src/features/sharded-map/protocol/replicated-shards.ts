@@ -36,8 +36,10 @@ export interface ReplicatedShards {
   readonly restoredIn: Ballot | undefined
   /** The missing members that have the only copies of some keys. */
   readonly awaited: readonly ViewMember[]
-  /** Whether some of those keys are unavailable. Without `requireQuorum`, they are served empty after a timeout. */
+  /** Whether some of those keys are unavailable. With `requireQuorum: false`, they are served empty after a timeout. */
   readonly hasUnavailable: boolean
+  /** Whether they have been unavailable for so long that their operations fail instead of waiting. */
+  readonly isOverdue: boolean
   /** Whether a member has failed lately, and so may be serving on the other side of a partition. */
   readonly mayBeSplit: boolean
   /** The map's clock, in microseconds. */
@@ -51,7 +53,7 @@ export interface ReplicatedShards {
    * partition, and lack writes that this node has seen. It must merge with this side before it answers this node.
    * Otherwise this node could read an old value, and write it back as the later change.
    *
-   * Always false with `requireQuorum`, where copies cannot diverge.
+   * Always false with a quorum, where copies cannot diverge.
    */
   hasRunWithout(member: string): boolean
   /**

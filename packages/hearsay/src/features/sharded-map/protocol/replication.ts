@@ -1,6 +1,7 @@
 import { DecodeError, randomUint48 } from 'hearsay-common'
 import type { Env, PeerId, TimerId } from '../../../core/env.ts'
 import { invariant } from '../../../core/invariant.ts'
+import { isSameMachine } from '../../../core/machine.ts'
 import type { Placement } from '../../../core/placement.ts'
 import type { Ballot, ShardOwnership } from '../../../core/ports.ts'
 import { type Directory, Disk, type StoredCopy } from './disk.ts'
@@ -21,11 +22,11 @@ import { Recovery } from './recovery.ts'
 import type { PlainEvent, ReplicaContext, ReplicationOwner } from './replica-context.ts'
 import { ReplicaStatus } from './replica-status.ts'
 import type { ReplicatedShards } from './replicated-shards.ts'
-import { type Change, type Entry, isMark, MAX_TIME_US, type ShardCopy, type Stamp, USES } from './shard-copy.ts'
+import { type Change, type Entry, isNewer, MAX_TIME_US, type ShardCopy, type Stamp, USES } from './shard-copy.ts'
 import { type OnCommit, type Shard, ShardTable } from './shard-table.ts'
 import { removeExpired } from './sweep.ts'
 import { Tombstones } from './tombstones.ts'
-import { isSameHost, type Replica, type View, type ViewMember } from './view.ts'
+import type { Replica, View, ViewMember } from './view.ts'
 import type { ViewChange } from './view-change.ts'
 import { ViewChanger } from './view-changer.ts'
 import { advance, type Work } from './work.ts'
@@ -111,7 +112,8 @@ export class Replication implements ReplicatedShards, ReplicaContext {
     this.#nextId = nextId
     this.timerKey = nextId()
     this.owner = owner
-    this.self = { id: randomUint48(random), host: owner.host, group: '', backups: owner.backups, hasDisk: false }
+    const { host, backups } = owner
+    this.self = { id: randomUint48(random), host, group: '', cluster: 0, machine: 0, backups, hasDisk: false }
     this.#resets = ownership.resets
     this.#clockOffsetUs = openedAtUs - 1000 * elapsed()
     this.#maxClockOffsetUs = this.#clockOffsetUs + MAX_SKEW_US
@@ -124,7 +126,7 @@ export class Replication implements ReplicatedShards, ReplicaContext {
     this.local = new ShardTable(elapsed, () => this.#setTimer(TIMERS.sweep, SWEEP_MS))
     this.primary = new Primary(this.local, {
       name: ownership.self.name,
-      isExclusive: owner.register !== undefined,
+      isOrdered: () => this.isOrdered,
       random,
       time: () => this.time,
       resolve: (...conflict) => owner.resolve(...conflict),
@@ -222,6 +224,14 @@ export class Replication implements ReplicatedShards, ReplicaContext {
     return this.recovery.hasUnavailable
   }
 
+  get isOverdue(): boolean {
+    return this.recovery.isOverdue
+  }
+
+  get isOrdered(): boolean {
+    return this.viewChanger.isOrdered
+  }
+
   get hasDiskFailed(): boolean {
     return this.disk?.hasFailed === true
   }
@@ -255,7 +265,7 @@ export class Replication implements ReplicatedShards, ReplicaContext {
   }
 
   #storesElsewhere(replica: Replica | undefined, sick: Replica = this.self): boolean {
-    return replica?.hasDisk === true && !isSameHost(replica, sick)
+    return replica?.hasDisk === true && !isSameMachine(replica, sick)
   }
 
   failedDiskOf({ backups }: Shard): string | undefined {
@@ -376,6 +386,7 @@ export class Replication implements ReplicatedShards, ReplicaContext {
       this.primary.resign()
     }
     this.#resets = resets
+    this.#followQuorum()
     if (placement !== this.#placement) this.primary.onPlacement(placement)
     else if (digest === this.change.digest && members.length === this.links.size) return
     this.#placement = placement
@@ -392,6 +403,26 @@ export class Replication implements ReplicatedShards, ReplicaContext {
     this.viewChanger.restart(0, digest)
   }
 
+  /** Adopts the cluster of the voters. If this node has moved to another, its copies in memory are lost. */
+  #followQuorum(): void {
+    const { register, instance } = this.owner
+    const { cluster, hasDisk } = this.self
+    if (register === undefined) return
+    this.self = { ...this.self, cluster: register.cluster, machine: hasDisk ? register.machine : instance }
+    if (cluster === 0 || cluster === register.cluster || hasDisk) return
+    if (this.local.keys > 0)
+      this.env.emit({ type: 'loss', ring: this.ownership.ring, members: [this.ownership.self.name] })
+    this.#resign()
+    for (const shard of this.local) this.drop(shard)
+    this.history.clear()
+  }
+
+  drop(shard: Shard): void {
+    this.primary.demote(shard)
+    this.local.drop(shard)
+    this.disk?.onChange(shard.id)
+  }
+
   /**
    * Gives this member its storage: from now on, it writes its shards to the on-disk `copy`. Call it while the member's
    * weight is still 0, so that the member owns no shard before it can store one.
@@ -401,6 +432,7 @@ export class Replication implements ReplicatedShards, ReplicaContext {
     const owner = { ...this.#linkOwner, ...clocks, id: this.self.id }
     this.disk = this.primary.disk = new Disk(copy, directory, this.local, owner)
     this.self = { ...this.self, group: directory.group(), hasDisk: true }
+    this.#followQuorum()
     this.#learn(copy)
   }
 
@@ -427,18 +459,20 @@ export class Replication implements ReplicatedShards, ReplicaContext {
    */
   #learn({ history, clockOffsetUs }: StoredCopy): void {
     this.adoptTime(1000 * this.owner.wallClock() + clockOffsetUs)
-    this.history.merge(history)
+    this.history.merge(history, this.self.cluster)
     this.viewChanger.restartAfter(history.latest)
   }
 
   /** Merges a stored copy into the table. Returns whether that has changed anything. */
   #restore(id: number, copy: ShardCopy): boolean {
-    if (this.local.get(id)?.copy.covers(copy) ?? copy.version === 0) return false
+    const own = this.local.get(id)?.copy
+    if (own === undefined ? copy.version === 0 : this.isOrdered ? !isNewer(copy, own) : own.covers(copy)) return false
     const shard = this.local.open(id)
-    copy.view = 0
+    if (!this.isOrdered) copy.view = 0
     this.status.onLoaded()
     this.adoptTime(copy.version)
     this.local.replace(shard, this.primary.merge(shard, copy))
+    shard.receivedIn = this.change.number
     this.primary.demote(shard)
     return true
   }
@@ -572,11 +606,11 @@ export class Replication implements ReplicatedShards, ReplicaContext {
     if (!isStuck && this.eviction.shrink()) this.#setTimer(TIMERS.shrink, SHRINK.stepMs)
   }
 
-  /** Whether this node must evict at once. With `requireQuorum` it cannot, because its copies must not diverge. */
+  /** Whether this node must evict at once. */
   get #isNearlyFatal(): boolean {
     const fatalBytes = this.owner.fatalBytes()
     const limit = Math.max(SHED.from * fatalBytes, this.#bytesAfterShed + fatalBytes / 8)
-    return this.local.bytes > limit && this.owner.register === undefined
+    return this.local.bytes > limit
   }
 
   /** Interrupts a handover that does not fit. The next view change first makes room, and then continues it. */
@@ -624,7 +658,7 @@ export class Replication implements ReplicatedShards, ReplicaContext {
     if (record.type === 'change' && !shard.copy.isAt(record.base)) return false
     shard.changedIn = link.received
     if (record.type !== 'change') this.disk?.onChange(shard.id, isLazy)
-    else if (!isMark(record.change)) this.disk?.onChange(shard.id, isLazy, record)
+    else this.disk?.onWrite(record, isLazy)
     if (record.type === 'change') local.apply(shard, record.change)
     else if (record.type === 'copy') local.replace(shard, record.copy)
     else local.drop(shard)

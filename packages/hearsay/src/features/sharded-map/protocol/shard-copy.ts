@@ -62,10 +62,10 @@ export interface Stamp extends Dot {
 
 /**
  * Returns whether copy `a` is newer than copy `b`, for copies that cannot diverge. The view is compared first, so the
- * order of two owners' writes never depends on their clocks.
+ * order of two owners' writes never depends on their clocks. The writers differ only after `Primary.discard()`.
  */
 export function isNewer(a: Stamp, b: Stamp): boolean {
-  return (a.view - b.view || a.version - b.version) > 0
+  return (a.view - b.view || a.version - b.version || a.writer - b.writer) > 0
 }
 
 /** The encoded value of a key, and the change that wrote it. */
@@ -154,7 +154,7 @@ export interface Change extends Stamp {
   readonly result: Result | undefined
 }
 
-/** Returns whether a change only marks a copy with a view. Such a change is not written to the disk. */
+/** Returns whether a change only marks a copy with a view. Such a change is rarely written to the disk. */
 export function isMark({ entries, result }: Change): boolean {
   return entries.length === 0 && result === undefined
 }

@@ -6,7 +6,8 @@ import { type Change, Entry } from './shard-copy.ts'
 export const TOMBSTONE_MS = 3_600_000
 const MINUTE_MS = 60_000
 
-type DeletingReplica = Pick<ReplicaContext, 'owner' | 'change'> & Pick<ReplicatedShards, 'awaited' | 'view'>
+type DeletingReplica = Pick<ReplicaContext, 'owner' | 'change' | 'isOrdered'> &
+  Pick<ReplicatedShards, 'awaited' | 'view'>
 
 /** Knows when removals must leave tombstones. README.md lists all cases. */
 export class Tombstones {
@@ -27,7 +28,8 @@ export class Tombstones {
    * still return with a write that was never acknowledged, and that write would bring a removed key back.
    */
   get isMerging(): boolean {
-    return this.#replica.change.phase !== 'settled' && this.#replica.view?.hasDisks === true
+    const { change, view, isOrdered } = this.#replica
+    return change.phase !== 'settled' && view?.hasDisks === true && !isOrdered
   }
 
   /** For how long deletions must still leave tombstones, as a batch tells the other members. */

@@ -1,7 +1,7 @@
 import type { Outages } from './history.ts'
 import type { Link, Participant } from './link.ts'
 import type { Recovery } from './recovery.ts'
-import { readRegister, writeRegister } from './register-client.ts'
+import { readRegister, recordView } from './register-client.ts'
 import type { ReplicaContext } from './replica-context.ts'
 import { withIndex } from './shard-copy.ts'
 import { View } from './view.ts'
@@ -27,6 +27,8 @@ export class ViewChanger {
   work: Work | undefined
   /** The memory of the copies that this node will drop when the view has settled. */
   spareBytes = 0
+  /** See `ReplicaContext.isOrdered`. */
+  isOrdered = false
   readonly #replica: ChangingReplica
   readonly #hooks: ViewChangeHooks
   /**
@@ -75,8 +77,10 @@ export class ViewChanger {
    * members, this node adopts that number.
    */
   restart(minNumber = 0, digest: number = this.change.digest): void {
+    const floor = this.#replica.owner.register?.floor ?? 0
+    this.#maxNumber = Math.max(this.#maxNumber, floor + MAX_NUMBER_STEP)
     const wanted = Math.min(Math.max(minNumber, this.#highestProposal(digest)), this.#maxNumber)
-    this.change = new ViewChange(Math.max(this.change.number + 1, wanted), digest)
+    this.change = new ViewChange(Math.max(this.change.number, floor, wanted - 1) + 1, digest)
     this.work = this.#changeView(this.change)
     this.#replica.wake()
   }
@@ -108,13 +112,15 @@ export class ViewChanger {
     status.onAgreed()
     yield* change.finishPhase()
 
-    if (owner.register === undefined) outages = change.outages = yield* recovery.awaitDisks(change, view, outages)
-    yield* this.#hooks.load()
-    if (view.hasDisks) history.add(view)
-    if (disk !== undefined) yield* disk.record(history)
-    if (register !== undefined && !(yield* readRegister(this.#replica, change, register))) return
+    this.isOrdered = view.cluster !== 0 && (history.latest === 0 || history.cluster === view.cluster)
+    outages = change.outages = yield* recovery.awaitDisks(change, view, outages)
+    // Without a quorum, all members record a view before any uses it. With one, a history must first be known to be complete.
+    if (owner.register === undefined) yield* this.#record(change, view)
+    const last = register && (yield* readRegister(this.#replica, change, view, register))
+    if (register !== undefined && last === undefined) return
     yield* change.finishPhase()
 
+    const isStored = owner.register === undefined || (yield* this.#record(change, view))
     history.add(view)
     disk?.enter(view)
     status.onCollecting(view, isOwner)
@@ -122,8 +128,8 @@ export class ViewChanger {
     yield* this.#offerCopies(change, view, outages)
     yield* change.finishPhase()
 
-    const members = view.members.map(({ name, instance }) => ({ name, instance, hasExited: false }))
-    if (register !== undefined && (yield* writeRegister(this.#replica, change, register, members)) === undefined) return
+    const earlier = isStored ? [] : (last?.members ?? [])
+    if (register !== undefined && !(yield* recordView(this.#replica, change, view, register, earlier))) return
     const names = change.participants.map(({ link }) => link.name)
     this.#inEveryView ??= new Set(names)
     for (const name of names) if (!this.#merges.has(name)) this.#merges.set(name, 'collected')
@@ -139,6 +145,8 @@ export class ViewChanger {
     yield* change.finishPhase()
 
     if (maySettle) history.settle(view, awaited)
+    if (maySettle && disk !== undefined) disk.storesMarks = false
+    this.isOrdered ||= maySettle && view.cluster !== 0
     const isRecorded = disk !== undefined && maySettle && (yield* disk.record(history))
     yield* primary.dropSpareCopies()
     yield* change.finishPhase()
@@ -151,18 +159,35 @@ export class ViewChanger {
     this.#replica.emit('progress')
   }
 
+  /** Loads the stored copies, and stores the history with the new view. Returns whether the disk has taken it. */
+  *#record({ present }: ViewChange, view: View): Work<boolean> {
+    const { history, disk, local, self } = this.#replica
+    const storedIds = disk?.ids ?? []
+    for (const shard of this.isOrdered ? local : []) {
+      if (history.hasReplaced(shard, self.id, storedIds)) this.#replica.drop(shard)
+      yield 1
+    }
+    yield* this.#hooks.load()
+    if (view.hasDisks) history.add(view)
+    if (disk === undefined) return true
+    disk.storesMarks ||= this.isOrdered && history.hasInterruptedView(view, present)
+    return yield* disk.record(history)
+  }
+
   /**
    * Proposes a view, and waits until all members have proposed the same one, and have received this node's earlier
    * writes.
    */
   *#propose(change: ViewChange): Work<View> {
-    const { ownership, owner, history, disk, self } = this.#replica
+    const { ownership, owner, history, disk } = this.#replica
     const { number, digest } = change
     const links = [...this.#replica.links.values()]
     // Store this member's id before announcing it. Otherwise, after a crash, the other members could wait forever for
     // an id that no disk has.
+    yield* this.#refuseStrangers()
     if (disk !== undefined && disk.view === undefined) yield* disk.record(history)
     yield* until(() => ownership.isConfirmed)
+    const { self } = this.#replica
     const storedIds = disk?.ids ?? []
     for (const link of links) link.send({ type: 'proposal', number, digest, replica: self, history, storedIds })
     const sent = links.map(({ sequence }) => sequence)
@@ -177,10 +202,18 @@ export class ViewChanger {
     const theirIds = change.participants.flatMap((participant) => [participant.replica.id, ...participant.storedIds])
     change.present = new Set([self.id, ...storedIds, ...theirIds])
     for (const participant of change.participants) {
-      history.merge(participant.history)
+      history.merge(participant.history, self.cluster)
+      yield* this.#refuseStrangers()
       yield participant.history.cost
     }
     return new View(change, [{ ...ownership.self, ...self, instance: owner.instance }, ...others])
+  }
+
+  /** Stops for good if a stored copy belongs to another cluster, before anything can be written to it. */
+  *#refuseStrangers(): Work {
+    if (this.#replica.disk?.hasStranger(this.#replica.history) !== true) return
+    this.#replica.emit('foreign')
+    yield* until(() => false)
   }
 
   *#offerCopies({ participants }: ViewChange, view: View, outages: Outages): Work {
@@ -192,13 +225,10 @@ export class ViewChanger {
     for (const shard of local) {
       if (!view.holdersOf(shard.id).some(({ id }) => id === self)) this.spareBytes += withIndex(0, shard.copy.bytes)
       const owner = links.get(view.placement.owner(shard.id)?.instance ?? -1)
-      const isOutdated =
-        this.#replica.owner.register !== undefined &&
-        (history.hasReplaced(shard, self) || outages.isOutdated(shard, self))
       // If this node is no longer the shard's owner and one of the shard's backups has failed, this node aborts its
       // pending writes. They would never commit, because only the new owner can replace that backup.
-      if (isOutdated || (owner !== undefined && shard.backups.some(({ isClosed }) => isClosed))) primary.demote(shard)
-      if (isOutdated) local.drop(shard)
+      if (owner !== undefined && shard.backups.some(({ isClosed }) => isClosed)) primary.demote(shard)
+      if (this.isOrdered && outages.isOutdated(shard, self)) this.#replica.drop(shard)
       else owner?.send({ type: 'offer', shard: shard.id, offer: shard.copy })
       yield cost
     }

@@ -1,4 +1,5 @@
 import type { ByteReader, ByteWriter } from 'hearsay-common'
+import { isSameMachine, type Place } from '../../../core/machine.ts'
 import type { Ballot } from '../../../core/ports.ts'
 import {
   type Candidate,
@@ -12,22 +13,16 @@ import {
 } from '../../../core/placement.ts'
 
 /** A member's description of itself. */
-export interface Replica {
+export interface Replica extends Required<Place> {
   /** A random number. A process gets a new one each time that it opens the map. */
   readonly id: number
-  /** The member's IP address. */
-  readonly host: string
-  /** An id that the members with the same data directory share, or an empty string. */
-  readonly group: string
+  /** The cluster whose voters record the member's views, and its machine among them. Both are 0 without a quorum. */
+  readonly cluster: number
+  readonly machine: number
   /** The value of the member's option `backups`. */
   readonly backups: number
   /** Whether the member stores its copies on a disk, so that they outlast its process. */
   readonly hasDisk: boolean
-}
-
-/** Returns whether two members run on one host. Containers have an address each, but may share a data directory. */
-export function isSameHost(a: Replica, b: Replica): boolean {
-  return a.host === b.host || (a.group !== '' && a.group === b.group)
 }
 
 /** A member of a view. */
@@ -43,6 +38,8 @@ export class View implements Ballot {
   readonly members: readonly ViewMember[]
   readonly placement: Placement<ViewMember>
   readonly hasDisks: boolean
+  /** The cluster whose voters record this view, or 0 if an owner does without a quorum. */
+  readonly cluster: number
   /** Caches the last result of `holdersOf()`, because one request asks for the same shard several times. */
   #last: { readonly shard: number; readonly holders: readonly ViewMember[] } | undefined
 
@@ -52,6 +49,8 @@ export class View implements Ballot {
     this.members = members
     this.placement = new Placement(members)
     this.hasDisks = members.some(({ hasDisk }) => hasDisk)
+    const clusters = new Set(this.placement.candidates.map(({ cluster }) => cluster))
+    this.cluster = clusters.size === 1 ? Math.max(...clusters) : 0
   }
 
   has(id: number): boolean {
@@ -72,7 +71,7 @@ export class View implements Ballot {
       let bestDistance = -1
       for (const next of this.placement.candidates) {
         if (chosen.includes(next)) continue
-        const isOtherHost = chosen.every((holder) => !isSameHost(holder, next))
+        const isOtherHost = chosen.every((holder) => !isSameMachine(holder, next))
         const distance = Number(isOtherHost) + Number(isOtherHost && chosen.every(({ zone }) => zone !== next.zone))
         if (distance < bestDistance || (distance === bestDistance && !outranks(next, best as Candidate, shard)))
           continue
@@ -129,9 +128,10 @@ export class View implements Ballot {
 }
 
 /** The inverse of {@link readReplica}. */
-export function writeReplica(into: ByteWriter, { id, host, group, backups, hasDisk }: Replica): void {
+export function writeReplica(into: ByteWriter, replica: Replica): void {
+  const { id, host, group, cluster, machine, backups, hasDisk } = replica
   into.integer(id)
-  into.text(`${host} ${group}`)
+  into.text(cluster === 0 ? `${host} ${group}` : `${host} ${group} ${cluster} ${machine}`)
   into.integer(backups)
   into.integer(Number(hasDisk))
 }
@@ -141,7 +141,10 @@ export function readReplica(from: ByteReader): Replica {
   const id = from.integer('an id')
   const place = from.text('a host')
   if (place.length > 255) from.fail('a host is too long')
-  const [host = '', group = ''] = place.split(' ')
+  const [host = '', group = '', ...numbers] = place.split(' ')
+  const [cluster = 0, machine = 0] = numbers.map(Number)
+  if (![cluster, machine].every((number) => Number.isSafeInteger(number) && number >= 0))
+    from.fail('an id is malformed')
   const backups = from.integer('the number of backups', 0, MAX_BACKUPS)
-  return { id, host, group, backups, hasDisk: from.integer('a flag', 0, 1) === 1 }
+  return { id, host, group, cluster, machine, backups, hasDisk: from.integer('a flag', 0, 1) === 1 }
 }

@@ -1,4 +1,5 @@
 import { invariant } from '../../../core/invariant.ts'
+import { OUTAGE_MS } from '../../../core/outage.ts'
 import { graceOf, type Outcome, type StartupEnv, type StartupOptions, type State, Timers } from './env.ts'
 import { MAX_ADDRESSES, SeedWatcher, type SeedWatcherOwner } from './seed-watcher.ts'
 
@@ -20,13 +21,11 @@ const MAX_WAITING = 1024
  * distance has grown.
  */
 const POLLS = 10
-/** How long a starting node waits for a silent seed. */
-export const SEED_TIMEOUT_MS = 30_000
 /**
  * The waits for a silent seed, by the name of their timer. `majority` is for `restartsWithMajority`. It outlasts a short
  * outage, and still lets agents answer within 30 seconds of a boot.
  */
-const WAITS_MS = { silence: SEED_TIMEOUT_MS, majority: 20_000 } as const
+const WAITS_MS = { silence: OUTAGE_MS, majority: (2 * OUTAGE_MS) / 3 } as const
 type Wait = keyof typeof WAITS_MS
 
 /** Decides whether a node joins a cluster, waits, or starts one. See README.md. */

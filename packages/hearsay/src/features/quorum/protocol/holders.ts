@@ -1,0 +1,88 @@
+/** Each process chooses the length of its lease. One of this length ends only with the next request, or the exit. */
+export const MAX_LEASE_MS = 600_000
+/** The most processes whose leases a voter records. */
+export const MAX_HOLDERS = 4096
+/** How long an ended lease is kept, so that the news of its end can spread, in milliseconds. */
+const KEEP_MS = 60_000
+
+/** A process's latest request for a lease. */
+export interface Holder {
+  readonly instance: number
+  readonly machine: number
+  /** Increases with each request. */
+  readonly round: number
+  /** How long the voters must respect the request, in milliseconds. A request with 0 gives the lease up. */
+  readonly lengthMs: number
+  /** The part of that time which is left. It is negative once the lease has ended. */
+  readonly remainingMs: number
+  /** Whether the process holds a lock in its data directory, so that the other processes there can tell when it exits. */
+  readonly hasLock: boolean
+  /** Whether the process will never act again. */
+  readonly hasExited: boolean
+}
+
+/** The leases that a voter must respect. */
+export class Holders {
+  /** Increases whenever another process is found to have exited. */
+  exits = 0
+  readonly #known = new Map<number, { readonly holder: Holder; readonly endsAt: number }>()
+  readonly #elapsed: () => number
+  readonly #hasExited: (instance: number) => boolean
+
+  /** @param elapsed - A monotonic time in milliseconds that keeps advancing while the process is paused. */
+  constructor(elapsed: () => number, hasExited: (instance: number) => boolean) {
+    this.#elapsed = elapsed
+    this.#hasExited = hasExited
+  }
+
+  get all(): Holder[] {
+    const now = this.#elapsed()
+    return Array.from(this.#known.values(), ({ holder, endsAt }) => ({
+      ...holder,
+      remainingMs: Math.min(endsAt - now, MAX_LEASE_MS),
+    }))
+  }
+
+  /** Returns whether a process has exited, and the work that it aborted as it closed has had the time to stop. */
+  hasExited(instance: number): boolean {
+    const known = this.#known.get(instance)
+    return known?.holder.hasExited === true ? known.endsAt <= this.#elapsed() : this.#hasExited(instance)
+  }
+
+  /** Returns the processes of a machine that have asked for a lease, and may still be running. */
+  on(machine: number): Holder[] {
+    return this.all.filter((holder) => holder.machine === machine && !this.hasExited(holder.instance))
+  }
+
+  /** Returns false if the request is malformed, or there is no room for it. */
+  merge(holder: Holder): boolean {
+    const { instance, round, lengthMs, remainingMs } = holder
+    if (!Number.isFinite(remainingMs)) return false
+    const known = this.#known.get(instance)
+    const now = this.#elapsed()
+    if (known === undefined && this.#known.size >= MAX_HOLDERS) return false
+    if (known?.holder.hasExited === true) return true
+    if (holder.hasExited) this.#known.set(instance, { holder, endsAt: now + Math.min(remainingMs, MAX_LEASE_MS) })
+    else if (this.#hasExited(instance)) {
+      this.exits++
+      this.#known.set(instance, { holder: { ...holder, lengthMs: 0, hasExited: true }, endsAt: now })
+    } else if (round > (known?.holder.round ?? 0)) {
+      const endsAt = lengthMs === MAX_LEASE_MS ? Number.POSITIVE_INFINITY : now + Math.min(remainingMs, MAX_LEASE_MS)
+      const mayShorten = lengthMs === 0 || known === undefined || known.holder.lengthMs === MAX_LEASE_MS
+      this.#known.set(instance, { holder, endsAt: mayShorten ? endsAt : Math.max(endsAt, known.endsAt) })
+    }
+    return true
+  }
+
+  /**
+   * Takes note of the exits that this node has proven, and forgets the old leases. Those of a voter are kept until their
+   * processes have exited, because such a process may break a tie.
+   */
+  sweep(isVoter: (machine: number) => boolean): void {
+    const before = this.#elapsed() - KEEP_MS
+    for (const [instance, { holder, endsAt }] of this.#known) {
+      if (!holder.hasExited && this.#hasExited(instance)) this.merge(holder)
+      else if (endsAt < before && (holder.hasExited || !isVoter(holder.machine))) this.#known.delete(instance)
+    }
+  }
+}

@@ -1,0 +1,173 @@
+import { type Field, FLAG, FLOAT, list, optional, record, TEXT, UINT } from '../../../core/fields.ts'
+import type { Ballot, ViewRecord } from '../../../core/ports.ts'
+import type { Protocol } from '../../../core/protocol.ts'
+import { type Holder, MAX_HOLDERS } from './holders.ts'
+import { type Machine, MAX_VOTERS, type Roster, type Voter } from './roster.ts'
+
+/** The limit on the number of view records plus the number of their members, so that a ledger fits in one message. */
+export const MAX_RECORDED = 32_768
+
+/** The tags of the quorum messages. */
+export const QUORUM_TAGS = { request: 0, answer: 1 } as const
+
+/**
+ * What a process does for the quorum.
+ *
+ * - `idle`: it has opened nothing that needs one. It answers for its machine.
+ * - `client`: it uses keys, but holds none. It never votes.
+ * - `witness`: it offers its machine as a voter.
+ * - `member`: it also needs a lease, and changes the roster.
+ */
+export const ROLES = { idle: 0, client: 1, witness: 2, member: 3 } as const
+/** How unfit a process is to keep its machine a voter: its disk fails, it hands its keys over, or it has done so. */
+export const UNFITNESS = { none: 0, sick: 1, leaving: 2, gone: 3 } as const
+
+/** What a process says about itself in every message. */
+export interface Status {
+  /** Increases with each change. */
+  readonly version: number
+  readonly machine: Machine
+  /** An id that the running processes of its data directory share. A copy of the directory has another. */
+  readonly group: string
+  /** The id of its roster. */
+  readonly cluster: number
+  readonly role: number
+  readonly unfitness: number
+  readonly hasHadLease: boolean
+}
+
+/** The part of a ledger that must survive a power cut. */
+export interface Promises {
+  readonly roster: Roster
+  /** The highest ballot for the next roster. */
+  readonly promised: Ballot
+  readonly accepted?: { readonly ballot: Ballot; readonly roster: Roster } | undefined
+  readonly views: readonly ViewRecord[]
+}
+
+/** All that a voter remembers. */
+export interface LedgerState extends Promises {
+  readonly holders: readonly Holder[]
+}
+
+interface Exchange {
+  readonly status: Status
+  /** The number of the sender's or the receiver's round. It is 0 if the two only exchange their statuses. */
+  readonly round: number
+  /** The digest of the sender's {@link Promises}. */
+  readonly digest: number
+  readonly state?: LedgerState | undefined
+}
+
+/** Asks a process to merge and store a lease request, a whole ledger, or both. */
+export interface Request extends Exchange {
+  readonly tag: typeof QUORUM_TAGS.request
+  readonly lease?: Holder | undefined
+}
+
+/** How far an answer counts for its machine. */
+export interface Vote {
+  /** Whether the machine cannot return without the request. */
+  readonly isDurable: boolean
+  /** The other processes that must answer too, because they cannot read the request in the data directory. */
+  readonly siblings: readonly number[]
+}
+
+/** Has the sender's ledger, unless the request had only a digest, and that is the sender's too. */
+export interface Answer extends Exchange {
+  readonly tag: typeof QUORUM_TAGS.answer
+  /** The version of the receiver's status that the sender knows. */
+  readonly seen: number
+  readonly vote?: Vote | undefined
+}
+
+/** A message of the quorum protocol. */
+export type QuorumMessage = Request | Answer
+
+/** The events of the quorum layer. */
+export interface QuorumEvent {
+  /**
+   * - `change`: the lease, the roster, the quorum or the result of a write to the register has changed.
+   * - `check-locks`: asks which processes of the data directory are running.
+   */
+  readonly type: 'change' | 'check-locks'
+}
+
+const MACHINE_FIELDS = {
+  id: UINT,
+  name: TEXT,
+  host: TEXT,
+  address: TEXT,
+  storage: UINT,
+  createdAt: UINT,
+  isListed: FLAG,
+  isWitness: FLAG,
+}
+const BALLOT = record<Ballot>({ number: UINT, digest: UINT })
+const HOLDER = record<Holder>({
+  instance: UINT,
+  machine: UINT,
+  round: UINT,
+  lengthMs: UINT,
+  remainingMs: FLOAT,
+  hasLock: FLAG,
+  hasExited: FLAG,
+})
+/** The codec of a {@link Roster}. */
+export const ROSTER: Field<Roster> = record<Roster>({
+  id: UINT,
+  number: UINT,
+  voters: list(record<Voter>({ ...MACHINE_FIELDS, since: UINT }), MAX_VOTERS),
+  floor: UINT,
+  takeover: optional(record({ below: UINT, survivors: list(UINT, MAX_HOLDERS) })),
+  lostBelow: UINT,
+})
+const VIEW_MEMBERS = list(record({ name: TEXT, machine: UINT, hasDisk: FLAG, hasExited: FLAG }), MAX_RECORDED)
+const PROMISE_FIELDS = {
+  roster: ROSTER,
+  promised: BALLOT,
+  accepted: optional(record({ ballot: BALLOT, roster: ROSTER })),
+  views: list(record({ ring: TEXT, promised: BALLOT, accepted: BALLOT, members: VIEW_MEMBERS }), MAX_RECORDED),
+}
+/** The codec of {@link Promises}. */
+export const PROMISES: Field<Promises> = record<Promises>(PROMISE_FIELDS)
+/** The codec of a ledger, on the wire and in the data directory. */
+export const LEDGER: Field<LedgerState> = record<LedgerState>({
+  ...PROMISE_FIELDS,
+  holders: list(HOLDER, MAX_HOLDERS),
+})
+const EXCHANGE_FIELDS = {
+  status: record<Status>({
+    version: UINT,
+    machine: record<Machine>(MACHINE_FIELDS),
+    group: TEXT,
+    cluster: UINT,
+    role: UINT,
+    unfitness: UINT,
+    hasHadLease: FLAG,
+  }),
+  round: UINT,
+  digest: UINT,
+  state: optional(LEDGER),
+}
+
+/** The protocol by which the voters grant leases, record views and agree on their successors. */
+export const QUORUM_PROTOCOL: Protocol<QuorumMessage, QuorumEvent> = {
+  name: 'quorum',
+  id: 50,
+  bypassesQuarantine: true,
+  excludesVisitors: true,
+  version: 1,
+  tags: QUORUM_TAGS,
+  codecs: {
+    [QUORUM_TAGS.request]: record({ ...EXCHANGE_FIELDS, lease: optional(HOLDER) }),
+    [QUORUM_TAGS.answer]: record({
+      ...EXCHANGE_FIELDS,
+      seen: UINT,
+      vote: optional(record<Vote>({ isDurable: FLAG, siblings: list(UINT, MAX_HOLDERS) })),
+    }),
+  },
+  isFirstHand: (message, { instance }) => !('lease' in message) || (message.lease?.instance ?? instance) === instance,
+  maxMessageBytes: 4 * 1024 * 1024,
+  trafficClass: () => 'control',
+}

@@ -1,0 +1,214 @@
+import { HearsayError, VarintReader } from 'hearsay-common'
+import type { FileHandle, FileSystem } from 'hearsay-common/io'
+import { crc32 } from '../../codec/index.ts'
+import { type Addresses, list, record, UINT } from '../../core/fields.ts'
+import type { DataDirectory } from '../../plugin-api/data-directory.ts'
+import type { VoteStore } from './protocol/acceptor.ts'
+import { type Holder, MAX_HOLDERS } from './protocol/holders.ts'
+import { encode } from './protocol/ledger.ts'
+import { LEDGER, type LedgerState } from './protocol/messages.ts'
+
+const VERSION = 1
+/** A file has this many regions of equal size. Flushed writes alternate between the first two, and others between the rest. */
+const REGIONS = 4
+const MIN_REGION_BYTES = 4096
+/** A region starts with a checksum of its content, the version, the length, and the number of the write. */
+const HEADER = { version: 4, length: 8, sequence: 12, bytes: 20 } as const
+/** `writer` is an instance. `absorbed` has the checksums of the last contents of exited processes, which the ledger includes. */
+const CONTENT = record({ writer: UINT, absorbed: list(UINT, MAX_HOLDERS), state: LEDGER })
+
+/** The file of this process's slot. */
+interface OwnFile {
+  readonly file: FileHandle
+  readonly id: string
+  readonly regionBytes: number
+}
+
+/** The content of an intact region. */
+interface Content {
+  readonly region: number
+  readonly checksum: number
+  readonly sequence: number
+  readonly body: Uint8Array
+}
+
+/**
+ * The ledgers in a data directory: one file per process slot, in the folder `votes`. A file is overwritten in place, so a
+ * full disk can still vote. A torn write damages only a region whose content is outdated.
+ */
+export class VoteFiles implements VoteStore {
+  readonly #files: FileSystem
+  readonly #data: DataDirectory
+  readonly #folder: string
+  readonly #run: (action: () => void) => void
+  /** The checksum of each file's content that this process has last merged. */
+  readonly #merged = new Map<string, number>()
+  readonly #writer: number
+  #absorbed: number[] = []
+  #own: OwnFile | undefined
+  /** The number of the last write, and the regions of the last flushed write and the last other one. */
+  #last = { sequence: 0, flushed: 0, unflushed: 2 }
+  #work: Promise<unknown> = Promise.resolve()
+
+  /** @param run - Runs a callback on the layers. */
+  constructor(
+    files: FileSystem,
+    data: DataDirectory,
+    dataDir: string,
+    writer: number,
+    run: (action: () => void) => void,
+  ) {
+    this.#writer = writer
+    this.#files = files
+    this.#data = data
+    this.#folder = `${files.resolve(dataDir)}/votes`
+    this.#run = run
+  }
+
+  get hasLock(): boolean {
+    return this.#data.slot() !== undefined
+  }
+
+  /**
+   * Reads all ledgers. A renewal is not flushed, so each lease that was active counts as just renewed. A file that another
+   * has absorbed is left out, or the last leases that an ended process saw would count at every start.
+   * @param own - The id of this machine.
+   * @throws {HearsayError} `ERR_UNSUPPORTED`, or an error of the file system.
+   */
+  async load(own: number): Promise<LedgerState[]> {
+    if (this.#files.statSync(this.#folder) === undefined) return []
+    const running = await this.#data.running()
+    const all = await this.#collect()
+    this.#absorbed = all.flatMap(({ checksum, writer }) => (running?.has(writer) === false ? checksum : []))
+    const absorbed = new Set(all.flatMap((content) => content.absorbed))
+    const states = all.flatMap(({ checksum, state }) => (absorbed.has(checksum) ? [] : state))
+    // A process of this machine may also have renewed its lease in memory alone, while the disk was failing.
+    const mayBeActive = ({ remainingMs, machine, hasExited }: Holder): boolean =>
+      remainingMs > 0 || (machine === own && !hasExited)
+    const active = new Set(states.flatMap(({ holders }) => holders.filter(mayBeActive).map(({ instance }) => instance)))
+    const renewed = (one: Holder): Holder => (active.has(one.instance) ? { ...one, remainingMs: one.lengthMs } : one)
+    return states.map((state) => ({ ...state, holders: state.holders.map(renewed) }))
+  }
+
+  exchange(state: LedgerState, mustFlush: boolean, onDone: Parameters<VoteStore['exchange']>[2]): void {
+    const exchange = async (): Promise<LedgerState[]> => {
+      const name = String(this.#data.slot())
+      await this.#write(name, encode(CONTENT, { writer: this.#writer, absorbed: this.#absorbed, state }), mustFlush)
+      const others = await this.#collect(name)
+      if (this.#files.statSync(`${this.#folder}/${name}`)?.id === this.#own?.id) return others.map((one) => one.state)
+      await this.#closeFile()
+      throw new Error('the file has been removed')
+    }
+    this.#work = exchange()
+      .catch(() => (this.#data.isRemoved() ? 'removed' : 'failed'))
+      .then((result) => this.#run(() => onDone(result)))
+  }
+
+  async close(): Promise<void> {
+    await this.#work
+    await this.#closeFile()
+  }
+
+  async #closeFile(): Promise<void> {
+    const own = this.#own
+    this.#own = undefined
+    await own?.file.close().catch(() => {})
+  }
+
+  async #write(name: string, body: Uint8Array, mustFlush: boolean): Promise<void> {
+    if (!this.hasLock) throw new Error('this process has no slot')
+    const path = `${this.#folder}/${name}`
+    const length = HEADER.bytes + body.length
+    if (this.#own === undefined && this.#data.isRemoved()) throw new Error('the directory has been removed')
+    if (this.#own === undefined && this.#files.statSync(path) !== undefined) await this.#open(path)
+    const room = this.#own?.regionBytes ?? 0
+    // The file grows before it must, while the disk probably has room.
+    if (length > room || (mustFlush && 2 * length > room))
+      try {
+        return await this.#replace(path, body)
+      } catch (error) {
+        if (length > room || this.#own === undefined) throw error
+      }
+    const { file, regionBytes } = this.#own as OwnFile
+    const { sequence, flushed, unflushed } = this.#last
+    const region = (mustFlush ? flushed : unflushed) ^ 1
+    this.#last.sequence++
+    await file.write(frame(sequence + 1, body), region * regionBytes)
+    if (mustFlush) await file.sync()
+    this.#last[mustFlush ? 'flushed' : 'unflushed'] = region
+  }
+
+  /** Opens an earlier process's file. It is flushed first, because its latest region is the one that must stay intact. */
+  async #open(path: string): Promise<void> {
+    const bytes = this.#files.readFileSync(path)
+    const contents = contentsOf(bytes, path)
+    const file = await this.#files.open(path, 'r+')
+    this.#own = { file, id: (await file.stat()).id, regionBytes: Math.floor(bytes.length / REGIONS) }
+    const flushed = contents.find(({ region }) => region < 2)?.region ?? 0
+    const unflushed = contents.find(({ region }) => region >= 2)?.region ?? 2
+    this.#last = { sequence: contents[0]?.sequence ?? 0, flushed, unflushed }
+    await file.sync()
+  }
+
+  async #replace(path: string, body: Uint8Array): Promise<void> {
+    const files = this.#files
+    const regionBytes = MIN_REGION_BYTES * Math.ceil((4 * (HEADER.bytes + body.length)) / MIN_REGION_BYTES)
+    const bytes = new Uint8Array(REGIONS * regionBytes)
+    bytes.set(frame(++this.#last.sequence, body))
+    await files.createFolder(this.#folder)
+    const file = await files.open(`${path}.new`, 'w+')
+    try {
+      await file.write(bytes, 0)
+      await file.sync()
+      await files.rename(`${path}.new`, path)
+    } catch (error) {
+      await file.close().then(() => files.remove(`${path}.new`))
+      throw error
+    }
+    await this.#closeFile()
+    this.#own = { file, id: (await file.stat()).id, regionBytes }
+    this.#last.flushed = 0
+    await files.syncFolderOf(path)
+  }
+
+  /** Reads the files that have changed. They are in the page cache, so a blocking read is the cheaper one. */
+  async #collect(own?: string): Promise<({ readonly checksum: number } & ReturnType<typeof CONTENT.read>)[]> {
+    const names = (await this.#files.list(this.#folder)).filter((name) => /^\d+$/.test(name) && name !== own)
+    const read = names.flatMap((name) => {
+      const path = `${this.#folder}/${name}`
+      const [latest] = contentsOf(this.#files.readFileSync(path), path)
+      if (latest === undefined || this.#merged.get(name) === latest.checksum) return []
+      return { name, checksum: latest.checksum, ...CONTENT.read(new VarintReader(latest.body), {} as Addresses) }
+    })
+    for (const { name, checksum } of read) this.#merged.set(name, checksum)
+    return read
+  }
+}
+
+function frame(sequence: number, body: Uint8Array): Uint8Array {
+  const bytes = new Uint8Array(HEADER.bytes + body.length)
+  const view = new DataView(bytes.buffer)
+  view.setUint32(HEADER.version, VERSION)
+  view.setUint32(HEADER.length, bytes.length)
+  view.setFloat64(HEADER.sequence, sequence)
+  bytes.set(body, HEADER.bytes)
+  view.setUint32(0, crc32(bytes.subarray(HEADER.version)))
+  return bytes
+}
+
+/** Returns the intact contents of a file, latest first. @throws {HearsayError} `ERR_UNSUPPORTED` */
+function contentsOf(file: Uint8Array, path: string): Content[] {
+  const regionBytes = Math.floor(file.length / REGIONS)
+  const contents: Content[] = []
+  for (let region = 0; region < REGIONS && regionBytes >= HEADER.bytes; region++) {
+    const view = new DataView(file.buffer, file.byteOffset + region * regionBytes, regionBytes)
+    const length = Math.min(view.getUint32(HEADER.length), regionBytes)
+    const bytes = file.subarray(region * regionBytes, region * regionBytes + length)
+    const checksum = view.getUint32(0)
+    if (length < HEADER.bytes || checksum !== crc32(bytes.subarray(HEADER.version))) continue
+    if (view.getUint32(HEADER.version) > VERSION)
+      throw new HearsayError('ERR_UNSUPPORTED', `a newer version of hearsay has written ${path}: upgrade hearsay`)
+    contents.push({ region, checksum, sequence: view.getFloat64(HEADER.sequence), body: bytes.subarray(HEADER.bytes) })
+  }
+  return contents.sort((a, b) => b.sequence - a.sequence)
+}

@@ -1,0 +1,29 @@
+/** The result of a lookup that has resolved a whole entry of the option `join`. */
+export interface SeedLookup {
+  /** The index of the entry. */
+  readonly seed: number
+  /** The IP addresses that it lists. */
+  readonly hosts: ReadonlySet<string>
+  /** When the lookup began, by the host's `elapsed()`. */
+  readonly startedAt: number
+}
+
+/** What the quorum needs to know of a node's seeds. */
+export interface Seeding {
+  /** The addresses of the seeds. */
+  readonly addresses: readonly string[]
+  /**
+   * Returns the seeds that may belong to a cluster of which this node has not heard.
+   * @param mayHaveDisks - Whether that includes another machine on which no process runs.
+   */
+  unanswered(mayHaveDisks: boolean): string[]
+  /** Resolves the entries of the option `join` again. */
+  lookUp(): void
+  onLookup(listener: (lookup: SeedLookup) => void): void
+  /** Adds a listener for the end of each attempt to join a seed. */
+  onOutcome(listener: () => void): void
+  /** Adds a listener for `node.bootstrap()`. It returns whether it has started something. */
+  onBootstrap(listener: () => boolean): void
+  /** Starts a cluster without the seeds, unless the node is in one. */
+  stopWaiting(): boolean
+}
