@@ -1,149 +1,448 @@
 /*
- * Leases while the voters change: features/partition/protocol/agreement.ts and leases.ts.
+ * The voters' rounds, leases, views and changes of the roster: features/quorum/README.md.
  *
- * ownership.pml has fixed voters, and needs one thing from them: a census finds every lease that was granted before it
- * began. This model checks that across two changes of the voters, and a graceful leave.
+ * Machines A, B and C vote, and the older one of two breaks ties. Processes a1 and a2 run on A, b on B, and c on C. No step
+ * is ever forced, which covers outages, lost messages, pauses, and kills without a proof. A process may take its first step
+ * at any time, which covers restarts and power cuts. A machine can always answer, as if it had one more process.
  *
- * Members 0, 1 and 2 vote at first, and 3 is new. Two proposals add, replace or remove voters. They follow each other, or
- * compete for one number. No step is ever forced, which covers crashes, partitions and lost messages. One member collects
- * grants for a lease that never ends. Then another collects a census. A member may learn of a proposal, an adoption or a
- * leave at any time, and then receives only the least that the real messages carry.
- * Not modeled: changes without a majority (forgetMissing(), refused connections, restarts of all other voters) and the
- * first configuration. They rest on an operator's word or on elapsed time, and not on overlapping majorities.
+ * A lease that a lone proposer waits for ends at that moment, and a process whose exit it needs is killed then, because an
+ * earlier end allows nothing more. A lease that can be renewed ends at any time. A voter's record of a lease ends as early as
+ * the clocks allow: together with the lease.
+ *
+ * A machine's ledger is the merge of its files. With SHARED_DISK, writing and reading those of A are separate steps. With
+ * MEMORY, a1 may answer from memory. Such an answer counts only beside a stored one, and only if the requester's ledger has
+ * no other process of A. vote-files.pml checks that the files keep a lease, and founding.pml the first roster.
+ *
+ * It asserts that no two rosters have one number, that a census lists every holder that has not itself seen the census, and
+ * that a read finds a recorded view. Each scenario below limits who asks for what.
+ * Not modeled: five voters, two rounds of one process at once, renewals without the ledger, released leases, two disks that
+ * fail, and the changes that skip roster numbers.
  *
  * Each of these macros plants a fault:
- *   NO_INHERITANCE  votes do not carry the recorded leases
- *   NO_JOINT_QUORUM a lease needs no majority of the open proposals
- *   NO_BINDING      a vote does not constrain the voter's later votes
- * With NO_CHANGE, it asserts that no lease is held after two changes. That must fail too.
- * NO_LEAVE makes the search smaller.
+ *   NO_RIGHT       a restarted process breaks ties
+ *   OLD_RIGHT      a lease from before its machine became a voter lets a process break ties
+ *   LATE_PROOF     a proof of exit counts after the lease has ended
+ *   NO_WAIT        the tie-breaker does not wait for the other machine's leases
+ *   CHECK_ONCE     a lone proposer checks its condition only in the first phase
+ *   FORGET_ENDED   a voter forgets the tie-breaker's processes when their leases end
+ *   NO_STORE       an answer is sent before the store, which a crash then prevents
+ *   READ_FIRST     a process reads the other files before it writes its own
+ *   IGNORE_OPEN    a lease or a view counts while a proposal is open
+ *   NO_LEASES      a roster travels without the leases
+ *   NO_VIEWS       a roster travels without the views
+ *   LONE_VIEW      the tie-breaker records a view alone
+ *   LATE_LISTING   a census lists the leases that are active at its end
+ *   NO_ADOPTION    a proposer ignores an accepted proposal
+ *   EMPTY_DISK     a machine keeps its vote when it returns with an empty disk
+ *   OWN_SIBLINGS   an answer from memory needs only the processes that its sender knows
+ *   MEMORY_ALONE   the tie-breaker gets a lease from memory alone
  */
-#define N 4
+#define A 1
+#define B 2
+#define C 4
+#define EACH(a1, a2, b, c) ((a1) | (a2) << 2 | (b) << 4 | (c) << 6)
+
+/*
+ * FIRST is the first roster, and NEXT(n) what is proposed after roster n. REQUESTS, PROPOSALS, RECORDS and READS give the
+ * rounds that each process may start. BALLOTS is the sum of the proposals, and CHANGES the most that are decided.
+ */
+#if defined(RESTART) /* a2 starts while a1 is killed, and both machines try to go on alone */
+#define FIRST (A | B)
+#define NEXT(n) (me == 2 -> B : A)
+#define REQUESTS EACH(1, 1, 1, 0)
+#define PROPOSALS EACH(0, 1, 1, 0)
+#define BALLOTS 2
+#define SHARED_DISK
+#elif defined(OUTAGE) /* B loses its lease and gets another, and both machines try to go on alone */
+#define FIRST (A | B)
+#define NEXT(n) (me == 2 -> B : A)
+#define REQUESTS EACH(1, 0, 2, 0)
+#define PROPOSALS EACH(1, 0, 1, 0)
+#define BALLOTS 2
+#define SHARED_DISK
+#elif defined(FAILED_DISK) /* a1 answers from memory and hands over, while a2 starts and can write */
+#define FIRST (A | B)
+#define NEXT(n) (me == 0 -> B : A)
+#define REQUESTS EACH(1, 1, 0, 0)
+#define PROPOSALS EACH(1, 1, 0, 0)
+#define BALLOTS 2
+#define MEMORY
+#elif defined(FAILED_WRITES) /* leases and a view are recorded in the memory of a1 */
+#define FIRST (A | B)
+#define NEXT(n) A
+#define REQUESTS EACH(2, 1, 0, 0)
+#define PROPOSALS EACH(0, 1, 0, 0)
+#define BALLOTS 1
+#define RECORDS EACH(0, 0, 1, 0)
+#define READS EACH(0, 1, 0, 0)
+#define MEMORY
+#elif defined(SWAPPED) /* b breaks ties, so two processes can outlive it, one of which answers from memory */
+#define FIRST (A | B)
+#define NEXT(n) (me == 2 -> B : A)
+#define REQUESTS EACH(0, 1, 1, 0)
+#define PROPOSALS EACH(0, 1, 1, 0)
+#define BALLOTS 2
+#define MEMORY
+#elif defined(INTERRUPTED) /* a third proposer finds what two others have left */
+#define FIRST (A | B)
+#define NEXT(n) (me == 2 -> B : A)
+#define REQUESTS EACH(1, 0, 1, 0)
+#define PROPOSALS EACH(1, 1, 1, 0)
+#define BALLOTS 3
+#define CHANGES 1
+#elif defined(HANDOVER) /* A gives up its vote while a1 renews its lease alone */
+#define FIRST (A | B)
+#define NEXT(n) B
+#define REQUESTS EACH(2, 0, 1, 0)
+#define PROPOSALS EACH(0, 1, 0, 0)
+#define BALLOTS 1
+#define SHARED_DISK
+#elif defined(GROWTH) /* and then both machines try to go on alone */
+#define FIRST A
+#define NEXT(n) (n == 0 -> A | B : (me == 2 -> B : A))
+#define REQUESTS EACH(1, 0, 1, 0)
+#define PROPOSALS EACH(1, 1, 1, 0)
+#define BALLOTS 3
+#elif defined(RETURN) /* the older machine becomes a voter, and with that the tie-breaker */
+#define FIRST B
+#define NEXT(n) (n == 0 -> A | B : (me == 2 -> B : A))
+#define REQUESTS EACH(2, 0, 1, 0)
+#define PROPOSALS EACH(1, 0, 2, 0)
+#define BALLOTS 3
+#elif defined(SHRINKING) /* from three voters to two, and then both try to go on alone */
+#define FIRST (A | B | C)
+#define NEXT(n) (n == 0 -> A | B : (me == 2 -> B : A))
+#define REQUESTS EACH(1, 0, 1, 0)
+#define PROPOSALS EACH(1, 0, 1, 1)
+#define BALLOTS 3
+#define CHANGES 2
+#define PROPOSES_AFTER(n) ((me == 3) == (n == 0))
+#elif defined(THREE) /* a renewal and a census reach different majorities */
+#define FIRST (A | B | C)
+#define NEXT(n) (A | B)
+#define REQUESTS EACH(2, 0, 1, 0)
+#define PROPOSALS EACH(0, 0, 0, 1)
+#define BALLOTS 1
+#elif defined(REPLACEMENT) /* B has lost its disk, and returns as C */
+#define FIRST (A | B)
+#define NEXT(n) (n == 0 -> A | C : C)
+#define REQUESTS EACH(1, 0, 0, 1)
+#define PROPOSALS EACH(1, 0, 0, 1)
+#define BALLOTS 2
+#define RECORDS EACH(1, 0, 0, 0)
+#define READS EACH(0, 0, 0, 1)
+#elif defined(REGISTER) /* a view outlasts two changes */
+#define FIRST (A | B | C)
+#define NEXT(n) (n == 0 -> B : B | C)
+#define REQUESTS 0
+#define PROPOSALS EACH(0, 1, 0, 1)
+#define BALLOTS 2
+#define RECORDS EACH(1, 0, 0, 0)
+#define READS EACH(0, 0, 1, 0)
+#endif
+#ifndef RECORDS
+#define RECORDS 0
+#define READS 0
+#endif
+#ifndef CHANGES
+#define CHANGES BALLOTS
+#endif
+#ifndef PROPOSES_AFTER
+#define PROPOSES_AFTER(n) true
+#endif
+
+#define me _pid
 #define BIT(i) (1 << (i))
 #define HAS(set, i) (((set) & BIT(i)) != 0)
-#define COUNT(set) (((set) & 1) + ((set) >> 1 & 1) + ((set) >> 2 & 1) + ((set) >> 3 & 1))
-#define LEAVER 1
-#define MAY_LEAVE (number[2] == 2 && holder + taker == 3) /* keeps the search within a minute */
+#define COUNT(set) (HAS(set, 0) + HAS(set, 1) + HAS(set, 2))
+#define MAX(x, y) (x > y -> x : y)
+#define HOME (me == 0 -> 0 : me - 1)
+/* Each process has two bits in a set of lease requests, and in a budget of rounds. */
+#define OF(p) (3 << 2 * (p))
+#define MINE(budget) ((budget) >> 2 * me & 3)
+#define ON(machines) (HAS(machines, 0) * 15 | HAS(machines, 1) * 48 | HAS(machines, 2) * 192)
+#define WHOLE(set) (((set) | (set) >> 1) & 85) * 3
 
-/* Configuration 0 is the first one, and 1 and 2 are the proposals. */
-byte members[3];
-byte number[3];
-byte voted[3]; /* the members that have voted for it */
-byte carries; /* the proposals whose votes carry the lease */
-byte agreed[N];
-byte open[N]; /* the proposals that a member knows, and has not dropped */
-byte records; /* the members that have recorded the lease */
-byte knowsLeave; /* the members that know that LEAVER has left */
-byte holder, taker; /* of the lease, and of the census */
-byte grants; /* of the current round */
-bit isHeld;
+mtype = { LEASE, PREPARE, ACCEPT, RECORD, READ }
 
-#define COUNTED(i, c) (members[c] & ~(HAS(knowsLeave, i) * BIT(LEAVER)))
-#define IS_MAJORITY(i, set, c) (2 * COUNT((set) & COUNTED(i, c)) > COUNT(COUNTED(i, c)))
-#define HAS_LEFT(i) (i == LEAVER && HAS(knowsLeave, i))
-#define HAS_VOTED_FROM(i, p) ((HAS(voted[1], i) && number[1] >= number[p]) || (HAS(voted[2], i) && number[2] >= number[p]))
-#define HAS_FAILED(p) (number[3 - p] >= number[p] && (voted[3 - p] & members[p] & ~voted[p]) != 0)
-
-#ifdef NO_BINDING
-#define BINDS(i, p) false
-#else
-#define BINDS(i, p) (HAS(open[i], p) && (HAS(voted[p], i) || COUNTED(i, p) != members[p]))
-#endif
-
-#ifdef NO_JOINT_QUORUM
-#define IS_JOINT(i, p) true
-#else
-#define IS_JOINT(i, p) (!HAS(open[i], p) || IS_MAJORITY(i, grants, p))
-#endif
-#define HAS_QUORUM(i) (IS_MAJORITY(i, grants, agreed[i]) && IS_JOINT(i, 1) && IS_JOINT(i, 2))
-
-inline adopt(i, c) {
-  agreed[i] = (number[c] > number[agreed[i]] -> c : agreed[i]);
-  open[i] = open[i] & ((number[1] > number[agreed[i]]) << 1 | (number[2] > number[agreed[i]]) << 2)
+typedef Ledger {
+  byte number; /* of the roster */
+  byte promised;
+  byte accepted; /* a ballot */
+  byte leases;
+  byte view
 }
 
-/* Member i receives a message with the configurations, departures and leases that j knows. */
-inline receive(i, j) {
-  open[i] = open[i] | open[j];
-  adopt(i, agreed[j]);
-  knowsLeave = knowsLeave | HAS(knowsLeave, j) << i;
-  records = records | HAS(records, j) << i
-}
+Ledger disk[3];
+Ledger memory; /* of a1, while its writes fail */
+Ledger decision[CHANGES + 1]; /* the ledger that a roster first travels with */
+byte voters[CHANGES + 1] = FIRST;
+byte chosen[CHANGES + 1]; /* the proposal, named by the ballot that has first made it */
+byte forgotten[CHANGES + 1]; /* the ended requests from machines without a vote */
+byte since[3 * (CHANGES + 1)]; /* the number at which each machine became a voter */
+byte proposal[BALLOTS + 1];
+byte wish[BALLOTS + 1]; /* the voters of a proposal */
+byte ballots; /* those that are used */
+byte requested, granted, ended, exited;
+byte pending; /* the requests whose rounds run */
+byte seen[4]; /* the pending requests that the first census of a term has listed */
+bit isRecorded;
 
-#ifdef NO_INHERITANCE
-#define CARRY(i, p) skip
+#define HOLDS(p) ((granted & ~ended & ~exited & OF(p)) != 0)
+#define VOTERS voters[sent.number]
+#define IS_PROPOSING (kind == PREPARE || kind == ACCEPT)
+#if defined(OWN_SIBLINGS)
+#define COUNTS (!isFromMemory || answered != A)
+#elif defined(MEMORY_ALONE)
+#define COUNTS (!isFromMemory || ((known.leases & OF(1)) == 0 && (answered != A || !IS_PROPOSING)))
 #else
-#define CARRY(i, p) carries = carries | HAS(records, i) << p
+#define COUNTS (!isFromMemory || ((known.leases & OF(1)) == 0 && answered != A))
+#endif
+#define IS_MAJORITY (2 * COUNT(answered) > COUNT(VOTERS) && COUNTS)
+#define IS_ALONE (COUNT(VOTERS) == 2 && answered == BIT(HOME) && COUNTS)
+#define OTHER ON(VOTERS & ~BIT(HOME))
+#ifdef SWAPPED
+#define IS_OLDER (me == 2)
+#else
+#define IS_OLDER ((VOTERS & (BIT(HOME) - 1)) == 0)
+#endif
+#define MAY_REQUEST (MINE(requested) < BIT(MINE(REQUESTS)) - 1)
+#define HAS_WORK (MAY_REQUEST || proposals > 0 || ballot != 0 || records + reads > 0)
+#define IS_RUNNING ((exited & OF(me)) == 0)
+
+#if defined(NO_RIGHT)
+#define HAS_RIGHT true
+#elif defined(OLD_RIGHT)
+#define HAS_RIGHT (grantedIn > 0)
+#else
+#define HAS_RIGHT (grantedIn > since[3 * sent.number + HOME])
+#endif
+#define BREAKS_TIE (IS_ALONE && IS_OLDER && HAS_RIGHT)
+
+#ifdef LATE_PROOF
+#define MAY_OUTLIVE (IS_ALONE && !IS_OLDER && (granted & OF(me)) != 0)
+#else
+#define MAY_OUTLIVE (IS_ALONE && !IS_OLDER && HOLDS(me))
 #endif
 
-#define WITH_PROPOSAL(i, p) \
-  :: d_step { /* learn of it and vote for it; a proposal that is merely known only adds constraints */ \
-       HAS(members[p], i) && !HAS_LEFT(i) && number[p] > number[agreed[i]] && !HAS_VOTED_FROM(i, p) && \
-       IS_MAJORITY(i, members[p], agreed[i]) && (!BINDS(i, (3 - p)) || IS_MAJORITY(i, members[p], 3 - p)) -> \
-       open[i] = open[i] | BIT(p); \
-       voted[p] = voted[p] | BIT(i); \
-       CARRY(i, p) \
-     } \
-  :: d_step { /* see all its votes */ \
-       voted[p] == members[p] && number[p] > number[agreed[i]] && !HAS_LEFT(i) -> \
-       adopt(i, p); \
-       records = records | HAS(carries, p) << i \
-     } \
-  :: d_step { HAS(open[i], p) && HAS_FAILED(p) -> open[i] = open[i] & ~BIT(p) }
-
-#define MEMBER(i) \
-  WITH_PROPOSAL(i, 1) \
-  WITH_PROPOSAL(i, 2) \
-  :: d_step { HAS(knowsLeave, LEAVER) && !HAS(knowsLeave, i) -> receive(i, LEAVER) } \
-  :: d_step { /* grant the lease */ \
-       !isHeld && !HAS(grants, i) && !HAS_LEFT(i) -> \
-       records = records | BIT(i); \
-       grants = grants | BIT(i); \
-       receive(holder, i) \
-     } \
-  :: d_step { /* answer the census; one that finds the lease is of no further interest */ \
-       isHeld && !HAS(grants | records, i) && !HAS_LEFT(i) -> grants = grants | BIT(i); receive(taker, i) \
-     }
-
-inline choose(p) {
+/* Makes a lone proposer's condition true, for the ledger that it has read. */
+inline outwait() {
+#if defined(FORGET_ENDED)
+  ended = ended | (known.leases & OTHER)
+#else
   if
-  :: members[p] = 15 /* add 3 */
-  :: members[p] = 11 /* replace 2 */
-  :: members[p] = 14 /* replace 0 */
-  :: members[p] = 3 /* remove 2 */
-  :: members[p] = 12 /* keep only 2 and 3 */
+  :: IS_MAJORITY
+#if defined(NO_WAIT)
+  :: !IS_MAJORITY && IS_OLDER
+#elif defined(CHECK_ONCE)
+  :: !IS_MAJORITY && kind == ACCEPT
+#endif
+  :: !IS_MAJORITY && IS_OLDER -> ended = ended | (known.leases & OTHER)
+  :: else -> exited = exited | WHOLE(known.leases & OTHER & ~forgotten[sent.number])
+  fi
+#endif
+}
+
+#ifdef IGNORE_OPEN
+#define IS_OPEN false
+#else
+#define IS_OPEN (known.accepted != 0)
+#endif
+#define IS_REFUSED (known.number > sent.number || (IS_PROPOSING -> known.promised > ballot : IS_OPEN))
+
+#ifdef LONE_VIEW
+#define IS_TIE_BROKEN (kind != READ && BREAKS_TIE)
+#else
+#define IS_TIE_BROKEN (kind != READ && kind != RECORD && BREAKS_TIE)
+#endif
+#define MAY_DECIDE_ALONE (IS_TIE_BROKEN || (IS_PROPOSING && MAY_OUTLIVE))
+
+#ifdef LATE_LISTING
+#define LISTED (known.leases & ~ended)
+#else
+#define LISTED (known.leases & ~endedAtStart)
+#endif
+#define IS_COVERED(p) (p == me || !HOLDS(p) || (LISTED & OF(p)) != 0 || (seen[p] & OF(me)) != 0)
+
+inline merge(to, from) {
+  if
+  :: from.number > to.number -> to.number = from.number; to.promised = from.promised; to.accepted = from.accepted
+  :: from.number == to.number ->
+     to.promised = MAX(to.promised, from.promised);
+     to.accepted = MAX(to.accepted, from.accepted)
+  :: else
+  fi;
+  to.leases = to.leases | from.leases;
+  to.view = to.view | from.view
+}
+
+inline clear(ledger) {
+  ledger.number = 0; ledger.promised = 0; ledger.accepted = 0; ledger.leases = 0; ledger.view = 0
+}
+
+inline start(round) {
+  kind = round;
+  merge(sent, known)
+}
+
+/* Also resets what no later step reads, which keeps the search small. */
+inline finish() {
+  ballot = (kind == ACCEPT || (kind == PREPARE && proposal[ballot] == 0) -> 0 : ballot);
+  ballot = (known.number > sent.number || known.promised > ballot -> 0 : ballot);
+  pending = pending & ~OF(me);
+  seen[0] = seen[0] & pending; seen[1] = seen[1] & pending; seen[2] = seen[2] & pending; seen[3] = seen[3] & pending;
+  kind = 0; isFromMemory = 0; begun = 0; answered = 0; endedAtStart = 0;
+  clear(sent);
+  if :: !HAS_WORK -> clear(known); grantedIn = 0 :: else fi
+}
+
+inline store(m) {
+#ifdef NO_STORE
+  skip
+#else
+#ifdef MEMORY
+  if :: me == 0 -> merge(memory, sent); merge(known, memory) :: else fi;
+#endif
+  merge(disk[m], sent)
+#endif
+}
+
+inline prepare(b) {
+  proposals--;
+  ballots = ballots | BIT(b);
+  ballot = b;
+  known.promised = b;
+  start(PREPARE)
+}
+
+#define NEW (sent.number + 1)
+inline decide() {
+  assert(chosen[NEW] == 0 || chosen[NEW] == proposal[ballot]);
+  known.number = NEW; known.promised = 0; known.accepted = 0;
+#ifdef NO_LEASES
+  known.leases = known.leases & OF(me);
+#endif
+#ifdef NO_VIEWS
+  known.view = 0;
+#endif
+  if
+  :: chosen[NEW] == 0 ->
+     chosen[NEW] = proposal[ballot];
+     voters[NEW] = wish[chosen[NEW]];
+     forgotten[NEW] = forgotten[NEW - 1] | (ended & ~ON(VOTERS));
+     since[3 * NEW] = (HAS(VOTERS, 0) -> since[3 * NEW - 3] : NEW);
+     since[3 * NEW + 1] = (HAS(VOTERS, 1) -> since[3 * NEW - 2] : NEW);
+     since[3 * NEW + 2] = (HAS(VOTERS, 2) -> since[3 * NEW - 1] : NEW);
+     merge(decision[NEW], known)
+  :: else
   fi
 }
 
-init {
-  atomic {
-    members[0] = 7;
-    number[1] = 1;
-    if :: number[2] = 1 :: number[2] = 2 fi;
-    choose(1);
-    choose(2);
-    if :: holder = 0; taker = 3 :: holder = 3; taker = 0 :: holder = 0; taker = 2 :: holder = 2; taker = 0 fi;
-    records = BIT(holder)
-  };
+/* Ends a round that has enough answers. */
+inline succeed() {
+  if
+  :: kind == LEASE && (pending & ~ended & OF(me)) != 0 ->
+     assert(IS_COVERED(0) && IS_COVERED(1) && IS_COVERED(2) && IS_COVERED(3));
+     seen[me] = (HOLDS(me) -> seen[me] : LISTED);
+     granted = granted | (pending & OF(me));
+     grantedIn = (IS_MAJORITY -> sent.number + 1 : grantedIn)
+  :: kind == PREPARE ->
+     outwait();
+     if
+#ifndef NO_ADOPTION
+     :: known.accepted != 0 -> proposal[ballot] = proposal[known.accepted]
+#endif
+     :: else -> proposal[ballot] = ballot; wish[ballot] = NEXT(sent.number)
+     fi
+  :: kind == ACCEPT -> outwait(); decide()
+  :: kind == RECORD -> isRecorded = 1
+  :: kind == READ -> assert(known.view)
+  :: else
+  fi
+}
+
+#define MAY_ASK(m) (kind != 0 && HAS(VOTERS, m) && !HAS(begun | answered, m))
+#define MAY_PROPOSE (proposals > 0 && ballot == 0 && known.number < CHANGES && PROPOSES_AFTER(known.number))
+#define MAY_PREPARE(b) (MAY_PROPOSE && b <= BALLOTS && b > known.promised && !HAS(ballots, b))
+#define MAY_LEARN(n) (n <= CHANGES && n > known.number && chosen[n] != 0)
+#define HAS_NEXT_ROUND (MAY_REQUEST || proposals + records > 0 || (reads && isRecorded))
+#define RENEWABLE (MINE(REQUESTS) == 2 -> requested & ~ended & BIT(2 * me) : 0)
+
+active [4] proctype process() {
+  Ledger known, sent;
+  mtype kind;
+  byte begun, answered; /* machines */
+  byte isFromMemory; /* the answer of A */
+  byte ballot;
+  byte endedAtStart;
+  byte grantedIn; /* one more than the number of the last roster whose majority has granted a lease */
+  byte proposals = MINE(PROPOSALS);
+  byte records = MINE(RECORDS);
+  byte reads = MINE(READS);
+
 end:
   do
-  :: atomic {
-       !HAS(records, taker) ->
-end_step:
+  :: atomic { /* go on with a round or start one, reach one voter, and count the answers */
        if
-       MEMBER(0)
-       MEMBER(1)
-       MEMBER(2)
-       MEMBER(3)
-#ifndef NO_LEAVE
-       :: d_step { !HAS(knowsLeave, LEAVER) && MAY_LEAVE -> knowsLeave = BIT(LEAVER) }
+       :: kind != 0 && (begun != 0 || (VOTERS & ~answered) != 0)
+       :: d_step { kind == 0 && ballot != 0 -> known.accepted = ballot; start(ACCEPT) }
+       :: kind == 0 && IS_RUNNING && HAS_NEXT_ROUND ->
+          if /* what the process has learned since its last round */
+          :: skip
+          :: d_step { ballot == 0 -> merge(known, disk[HOME]) }
+          :: d_step { MAY_LEARN(1) -> merge(known, decision[1]); ballot = 0 }
+          :: d_step { MAY_LEARN(2) -> merge(known, decision[2]); ballot = 0 }
+          fi;
+          if
+          :: d_step {
+               MAY_REQUEST ->
+               pending = pending | (MINE(requested) + 1) << 2 * me;
+               requested = requested | pending;
+               known.leases = known.leases | (pending & OF(me));
+               endedAtStart = ended;
+               start(LEASE)
+             }
+          :: d_step { MAY_PREPARE(1) -> prepare(1) }
+          :: d_step { MAY_PREPARE(2) -> prepare(2) }
+          :: d_step { MAY_PREPARE(3) -> prepare(3) }
+          :: d_step { records -> records = 0; known.view = 1; start(RECORD) }
+          :: d_step { reads && isRecorded -> reads = 0; start(READ) }
+          :: else -> proposals = 0
+          fi
+       fi;
+       if
+#if defined(READ_FIRST)
+       :: d_step { MAY_ASK(0) -> begun = A; merge(known, disk[0]) }
+       :: d_step { begun == A -> begun = 0; store(0); answered = answered | A }
+#elif defined(SHARED_DISK)
+       :: d_step { MAY_ASK(0) -> begun = A; store(0) }
+       :: d_step { begun == A -> begun = 0; merge(known, disk[0]); answered = answered | A }
+#else
+       :: d_step { MAY_ASK(0) -> store(0); merge(known, disk[0]); answered = answered | A }
 #endif
-       :: d_step { !isHeld && HAS_QUORUM(holder) -> isHeld = 1; grants = 0 }
-       :: d_step { isHeld && HAS_QUORUM(taker) -> assert(HAS(records, taker)) } /* the census has missed the lease */
-#ifdef NO_CHANGE
-       :: d_step { isHeld && agreed[holder] == 2 && voted[1] == members[1] -> assert(!isHeld) }
+#ifdef MEMORY
+       :: d_step {
+            MAY_ASK(0) && COUNT(VOTERS) == 2 && ((memory.leases | sent.leases) & OF(1)) == 0 ->
+            merge(memory, sent); merge(known, memory); answered = answered | A; isFromMemory = 1
+          }
 #endif
-       fi
+       :: d_step { MAY_ASK(1) -> store(1); merge(known, disk[1]); answered = answered | B }
+       :: d_step { MAY_ASK(2) -> store(2); merge(known, disk[2]); answered = answered | C }
+       :: else
+       fi;
+       d_step {
+         if
+         :: kind != 0 && IS_REFUSED -> finish()
+         :: kind != 0 && !IS_REFUSED && IS_RUNNING && IS_MAJORITY -> succeed(); finish()
+         :: else
+         fi
+       }
      }
+  :: d_step { kind != 0 && IS_RUNNING && MAY_DECIDE_ALONE -> succeed(); finish() }
+  :: d_step { kind != 0 && IS_RUNNING && HAS_NEXT_ROUND -> finish() } /* the round times out */
+  :: d_step { RENEWABLE != 0 -> ended = ended | RENEWABLE }
+#ifdef EMPTY_DISK
+  :: d_step { me == 2 && MINE(requested) == 0 -> clear(disk[1]) }
+#endif
   od
 }

@@ -10,14 +10,43 @@ const MAX_SECONDS = 60
 /** Parts of the assertions, as spin prints them. */
 const OVERLAP = 'work[0]'
 const LOST_STATE = 'stateAt'
-const MISSED_LEASE = 'records'
+const MISSED_LEASE = 'granted'
+const MISSED_VIEW = 'known.view'
+const FORK = 'chosen'
+const TWO_CLUSTERS = 'founded'
 
 interface Model {
   readonly name: string
+  /** The macro that selects one of the model's scenarios. */
+  readonly scenario?: string
   /** The macro that makes the search smaller. */
-  readonly small: string
+  readonly small?: string
+  /** Whether the small size leaves this search out. */
+  readonly isFullOnly?: boolean
   /** The macros that must each make the model fail, with an assertion that they may violate. */
   readonly faults: Readonly<Record<string, readonly string[]>>
+}
+
+/** The scenarios of voters.pml. Each has a fault, which shows that its search gets far enough. */
+const VOTER_SCENARIOS: Readonly<Record<string, Model['faults']>> = {
+  OUTAGE: { LATE_PROOF: [FORK], NO_WAIT: [FORK], CHECK_ONCE: [FORK] },
+  HANDOVER: {
+    READ_FIRST: [MISSED_LEASE],
+    NO_STORE: [MISSED_LEASE],
+    IGNORE_OPEN: [MISSED_LEASE],
+    NO_LEASES: [MISSED_LEASE],
+  },
+  RESTART: { NO_RIGHT: [FORK] },
+  INTERRUPTED: { NO_ADOPTION: [FORK] },
+  GROWTH: { NO_LEASES: [FORK] },
+  RETURN: { OLD_RIGHT: [FORK] },
+  SHRINKING: { FORGET_ENDED: [FORK] },
+  THREE: { LATE_LISTING: [MISSED_LEASE], EMPTY_DISK: [MISSED_LEASE] },
+  REPLACEMENT: { LONE_VIEW: [MISSED_VIEW] },
+  REGISTER: { NO_VIEWS: [MISSED_VIEW], IGNORE_OPEN: [MISSED_VIEW] },
+  FAILED_DISK: { OWN_SIBLINGS: [FORK] },
+  FAILED_WRITES: { MEMORY_ALONE: [MISSED_LEASE] },
+  SWAPPED: { OWN_SIBLINGS: [FORK] },
 }
 
 const MODELS: readonly Model[] = [
@@ -55,15 +84,32 @@ const MODELS: readonly Model[] = [
       ['NO_RECORD', 'NO_READ', 'EARLY_DROP', 'NO_ORDER', 'NO_TAKEOVER'].map((fault) => [fault, ['seen']]),
     ),
   },
-  {
+  ...Object.entries(VOTER_SCENARIOS).map(([scenario, faults]) => ({
     name: 'voters',
-    small: 'NO_LEAVE',
-    faults: {
-      NO_INHERITANCE: [MISSED_LEASE],
-      NO_JOINT_QUORUM: [MISSED_LEASE],
-      NO_BINDING: [MISSED_LEASE],
-      NO_CHANGE: ['isHeld'],
-    },
+    scenario,
+    isFullOnly: scenario !== 'OUTAGE',
+    faults,
+  })),
+  {
+    name: 'vote-files',
+    scenario: 'POWER_CUT',
+    faults: Object.fromEntries(
+      ['EARLY_ANSWER', 'NO_FLUSH', 'NO_RENEWAL', 'LATEST_FILE', 'ABSORB_RUNNING'].map((fault) => [
+        fault,
+        [MISSED_LEASE],
+      ]),
+    ),
+  },
+  {
+    name: 'vote-files',
+    scenario: 'SOLE_VOTER',
+    isFullOnly: true,
+    faults: { NO_LOCKS: [MISSED_LEASE], TRUST_FILES: [MISSED_LEASE], STANDING_ENDS: [MISSED_LEASE] },
+  },
+  {
+    name: 'founding',
+    isFullOnly: true,
+    faults: { SILENT_SEED: [TWO_CLUSTERS], SEED_FORGETS: [TWO_CLUSTERS], NO_ADOPTION: [TWO_CLUSTERS] },
   },
 ]
 
@@ -75,16 +121,21 @@ export const check: Check = {
   async run(size, report, signal) {
     const spin = findPeer('spin')
     if (spin === undefined) return report.skip(missingPeer('spin'))
-    for (const { name, small, faults } of MODELS) {
+    for (const { name: file, scenario, small, isFullOnly, faults } of MODELS) {
+      if (size === 'small' && isFullOnly) continue
+      const name = scenario === undefined ? file : `${file}, ${scenario}`
       const startedAt = performance.now()
-      const { states, violation } = await verify(spin, name, size === 'small' ? [small] : [], signal)
+      const macros = [scenario, size === 'small' ? small : undefined]
+      const { states, violation } = await verify(spin, file, macros, '-O2', signal)
       report.figure(`states (${name})`, states)
       report.expect(violation === undefined, `the model of ${name} violates ${violation}`)
       for (const [fault, assertions] of Object.entries(faults).slice(0, size === 'small' ? 1 : undefined)) {
-        const found = await verify(spin, name, [fault, small], signal)
-        report.note(`${fault} violates ${found.violation ?? 'nothing'}, after ${found.states} states`)
-        const isFound = assertions.some((assertion) => found.violation?.includes(assertion))
-        report.expect(isFound, `the model does not find the fault ${fault}`)
+        const found = await verify(spin, file, [scenario, small, fault], '-O0', signal)
+        const assertion = assertions.find((part) => found.violation?.includes(part))
+        report.note(
+          `${name}: ${fault} violates ${assertion ?? found.violation ?? 'nothing'}, after ${found.states} states`,
+        )
+        report.expect(assertion !== undefined, `the model of ${name} does not find the fault ${fault}`)
       }
       const seconds = (performance.now() - startedAt) / 1000
       report.figure(`time (${name})`, seconds, 's')
@@ -97,7 +148,8 @@ export const check: Check = {
 async function verify(
   spin: string,
   model: string,
-  macros: readonly string[],
+  macros: readonly (string | undefined)[],
+  optimization: '-O0' | '-O2',
   signal: AbortSignal,
 ): Promise<{ states: number; violation: string | undefined }> {
   const cwd = await mkdtemp(join(tmpdir(), 'hearsay-model-'))
@@ -107,8 +159,9 @@ async function verify(
     return stdout
   }
   try {
-    await run(spin, ...macros.map((macro) => `-D${macro}`), '-a', inProject(`test/features/ring/${model}.pml`))
-    await run('gcc', macros.length > 1 ? '-O0' : '-O2', '-DSAFETY', '-DNOREDUCE', '-w', '-o', 'pan', 'pan.c')
+    const definitions = macros.flatMap((macro) => (macro === undefined ? [] : `-D${macro}`))
+    await run(spin, ...definitions, '-a', inProject(`test/features/ring/${model}.pml`))
+    await run('gcc', optimization, '-DSAFETY', '-DNOREDUCE', '-w', '-o', 'pan', 'pan.c')
     const output = await run(join(cwd, 'pan'), '-m3000000', '-w23')
     const violation = /assertion violated (.*) \(at depth/.exec(output)?.[1]
     const isComplete = output.includes('errors: 0') && !/too small|not completed/.test(output)
