@@ -208,7 +208,7 @@ const machine = {
 const roster = fc.record({
   id: uint,
   number: uint,
-  voters: few(fc.record({ ...machine, since: uint })),
+  voters: fc.array(fc.record({ ...machine, since: uint }), { maxLength: 5 }),
   floor: uint,
   takeover: fc.record({ below: uint, survivors: few(uint) }),
   lostBelow: uint,

@@ -17,7 +17,10 @@ const LAYOUTS = {
     [2, 1, 1],
     [1, 1, 1, 1],
   ],
+  storms: [[3], [1, 1], [1, 1], [2, 2], [3, 1], [1, 1, 1], [2, 1, 1], [1, 1, 1, 1], [1, 1, 1, 1, 1]],
 } as const
+/** The time between two faults of a storm: within a round, a lease, a verdict or an outage, and beyond. */
+const GAPS_MS = [5, 300, 2000, 6000, 9000, 14_000, 45_000]
 const YEAR_MS = 365 * 86_400_000
 const ABSENCES_MS = [60 * SECOND, 7200 * SECOND, YEAR_MS]
 const RECOVERY_MS = 120 * SECOND
@@ -29,6 +32,9 @@ const QUIET_MS = 8 * SECOND
 const RETRY_MS = 4 * SECOND
 /** More changes of a shard's owner than its version vector remembers. */
 const RESTARTS = 13
+
+/** The worlds with data directories. */
+export type DiskWorld = keyof typeof LAYOUTS
 
 /** A place for a process. The workers of a host are virtual machines that share a disk. */
 interface Worker {
@@ -78,7 +84,7 @@ export function slowStorage(delayMs: () => number | undefined, onStep: () => Pro
 export async function runDisks(
   seed: number,
   setup: MapSetup,
-  world: keyof typeof LAYOUTS,
+  world: DiskWorld,
 ): Promise<[RunOutcome, operations: number]> {
   const random = randomStream(seed, 'disks')
   const layout = pick<readonly number[]>(LAYOUTS[world], random)
@@ -204,8 +210,53 @@ export async function runDisks(
   const startWithoutSeeds = async (some: readonly Worker[]): Promise<void> => {
     await startAll(some, 50)
     await net.sleep(200)
+    if (setup.requireQuorum) return void (await net.sleep(pick([2, 10, 45], random) * SECOND))
     for (const { node } of running()) node?.bootstrap() // after a power cut, the seeds are silent
     await recover()
+  }
+  /** Mixes partitions, pauses, kills, power cuts and late boots, without waiting for the members to recover. */
+  const storm = async (): Promise<void> => {
+    const hosts = [...layout.keys()]
+    const on = (some: readonly number[]): Worker[] => workers.filter(({ host }) => some.includes(host))
+    const nodesOn = (some: readonly number[]): MapNode[] => on(some).map(({ node }) => node as MapNode)
+    let far: number[] = []
+    let heal = (): void => {}
+    const split = (next: number[]): void => {
+      heal()
+      far = next.length < hosts.length ? next : []
+      heal = far.length > 0 ? net.partition(nodesOn(far), nodesOn(hosts.filter((host) => !far.includes(host)))) : () => {}
+    }
+    const boot = async (some: readonly Worker[]): Promise<void> => {
+      for (const worker of some.filter(({ workload }) => workload === undefined)) {
+        await start(worker)
+        split(far)
+      }
+    }
+    const actions: (() => unknown)[] = [
+      () => split(someOf(hosts)),
+      () => split([pick(hosts, random)]),
+      () => split([]),
+      () => someOf(running()).forEach((worker) => kill(worker)),
+      () => on([pick(hosts, random)]).forEach((worker) => kill(worker)),
+      () => on(someOf(hosts)).forEach((worker) => kill(worker, true)),
+      () => stop(someOf(running())),
+      () => boot(on([pick(hosts, random)])),
+      () => boot(someOf(workers)),
+      () => boot(workers),
+      () => {
+        const ms = 1 + randomInt(random, pick(GAPS_MS, random))
+        faults.push({ kind: 'pause', from: net.now, to: net.now + ms })
+        for (const { node } of pick([someOf(running()), on([pick(hosts, random)])], random))
+          if (running().some((worker) => worker.node === node)) net.block(node as MapNode, ms)
+      },
+    ]
+    for (let left = 4 + randomInt(random, 8); left > 0; left--) {
+      await pick(actions, random)()
+      await net.sleep(randomInt(random, pick(GAPS_MS, random)))
+    }
+    split([])
+    await boot(workers)
+    await net.sleep(Math.max(0, ...faults.map(({ kind, to }) => (kind === 'pause' ? to - net.now : 0))) + 6 * SECOND)
   }
   /** Opens the map on several workers at the same instant, among the empty copies that larger starts have left. */
   const startTogether = async (): Promise<void> => {
@@ -261,6 +312,11 @@ export async function runDisks(
         for (const worker of victims) kill(worker)
         disks[host] = new MemoryDisk()
         await startAll(victims)
+        if (!setup.requireQuorum) return
+        // If the lost disk was needed for the quorum, only an operator can say that it will not return.
+        await net.sleep(QUIET_MS)
+        const { quorum } = workers.find((worker) => worker.host !== host)?.node as MapNode
+        if (!quorum.status().hasQuorum) await quorum.takeOver()
       })
     },
     async 'start without the others'() {
@@ -302,12 +358,13 @@ export async function runDisks(
   const play = async (): Promise<void> => {
     await disturb(() => startAll(workers, 1))
     startLoad()
-    for (let left = 3; left > 0; left--) {
+    for (let left = world === 'storms' ? 2 : 0; left > 0; left--) await disturb(storm, 'partition')
+    for (let left = world === 'storms' ? 0 : 3; left > 0; left--) {
       played.push(pick(Object.keys(rounds).slice(0, layout.length === 1 ? 5 : undefined), random))
       await net.sleep(500)
       await rounds[played.at(-1) as string]?.()
     }
-    if (layout.length > 1) {
+    if (world === 'hosts') {
       played.push('sick disk')
       await disturb(sickDisk)
       await disturb(async () => startAll(await stop(running())))

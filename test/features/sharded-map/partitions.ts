@@ -1,4 +1,5 @@
 import { randomInt, shuffle } from 'hearsay-common'
+import { witness } from '../../../packages/hearsay/src/plugins.ts'
 import { virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
 import { pick, randomStream, SECOND } from '../../simulation/whole-node/plan.ts'
 import type { RunOutcome } from '../../support/seed.ts'
@@ -15,11 +16,11 @@ const RECOVERY_MS = 180 * SECOND
 interface Process {
   readonly node: MapNode
   readonly client: number
-  /** Undefined on a voter that does not open the map. */
+  /** Undefined on a witness. */
   readonly workload: MapWorkload | undefined
 }
 
-/** Runs partitions in a row, and sometimes then kills all holders of some keys. With three members, one is a tie-breaker. */
+/** Runs partitions in a row, and sometimes then kills all holders of some keys. Of three members, two keep keys. */
 export async function runPartitions(
   seed: number,
   setup: MapSetup,
@@ -31,7 +32,6 @@ export async function runPartitions(
     seed,
     latency,
     jitterMs: latency,
-    plugins: mapPlugins(),
     checkInvariants: seed % 7 === 0,
   })
   const history = new MapHistory(setup)
@@ -48,7 +48,7 @@ export async function runPartitions(
       const alive = node.members().filter(({ status }) => status !== 'failed')
       const isComplete = side.every((other) => alive.some(({ name }) => name === other.node.name))
       return (
-        isComplete && alive.length === side.length && node.partition?.hasVote !== false && workload?.isReady !== false
+        isComplete && alive.length === side.length && node.quorum.status().hasQuorum && workload?.isReady !== false
       )
     })
   /** Returns whether the condition has held for a second, within `ms`. */
@@ -110,12 +110,9 @@ export async function runPartitions(
   }
   const play = async (): Promise<void> => {
     for (const [client, name] of names.entries()) {
-      const node = await net.createNode({
-        name,
-        join: names,
-        ...(setup.requireQuorum && { partition: { expected: size } }),
-      })
       const weight = client < owners ? 1 : pick([0, undefined], random)
+      const plugins = weight === undefined ? [witness()] : []
+      const node = await net.createNode({ name, join: names, plugins: [...mapPlugins(), ...plugins] as ReturnType<typeof mapPlugins> })
       node.on('warning', ({ code, message }) => code === 'ERR_INTERNAL' && problems.push(message))
       net.jumpClock(node, randomInt(random, 3600) * SECOND)
       const options = { weight, retry: () => net.sleep(isSplit ? 200 : 5 + latency) }

@@ -9,7 +9,7 @@ import { runPlan } from '../../simulation/whole-node/run.ts'
 import type { Cause } from '../../simulation/whole-node/timeline.ts'
 import type { RunOutcome } from '../../support/seed.ts'
 import { mapViolations } from './checker.ts'
-import { runDisks } from './disks.ts'
+import { type DiskWorld, runDisks } from './disks.ts'
 import { type Fault, MapHistory, type MapSetup } from './history.ts'
 import { instrumented } from './instruments.ts'
 import { runPartitions } from './partitions.ts'
@@ -26,6 +26,7 @@ export interface Outcome extends RunOutcome {
     | 'tie-breaker'
     | 'one host'
     | 'hosts'
+    | 'storms'
     | 'scale-downs'
   readonly setup: MapSetup
   readonly operations: number
@@ -54,15 +55,20 @@ export async function runSeed(seed: number): Promise<Outcome> {
   return { ...outcome, states }
 }
 
+/** One run in five chooses availability. The others have the default settings. */
+function requiresQuorum(seed: number): boolean {
+  return randomInt(randomStream(seed, 'quorum'), 5) > 0
+}
+
 async function runFull(seed: number): Promise<Omit<Outcome, 'states'>> {
   const [outcome, operations] = await runScaleDown(seed)
   return { ...outcome, world: 'scale-downs', setup: { backups: 1, requireQuorum: false }, operations }
 }
 
 async function runWithDisks(seed: number): Promise<Omit<Outcome, 'states'>> {
-  const world = seed % 2 === 0 ? 'one host' : 'hosts'
-  const backups = pick(world === 'hosts' ? [1, 1, 2] : [0, 1, 1, 2], randomStream(seed, 'map'))
-  const setup = { backups, requireQuorum: false, hasDisks: true }
+  const world = (['one host', 'storms', 'hosts', 'storms'] as const)[seed % 4] as DiskWorld
+  const backups = pick(world === 'one host' ? [0, 1, 1, 2] : [1, 1, 2], randomStream(seed, 'map'))
+  const setup = { backups, requireQuorum: world === 'storms' || requiresQuorum(seed), hasDisks: true }
   const [outcome, operations] = await runDisks(seed, setup, world)
   const failure = outcome.failure && `${world} ${JSON.stringify(setup)}: ${outcome.failure}`
   return { ...outcome, world, setup, operations, failure }
@@ -72,11 +78,9 @@ async function runWorld(seed: number): Promise<Omit<Outcome, 'states'>> {
   const random = randomStream(seed, 'map')
   const world = WORLDS[seed % WORLDS.length] as Outcome['world']
   const plan = shardingPlanOf(seed, random)
-  random() // without this draw, the seeds of the regression tests would get other setups
   const setup: MapSetup = {
     backups: pick([1, 1, 1, 2], random),
-    requireQuorum:
-      world === 'partitions' ? randomInt(random, 3) > 0 : world === 'tie-breaker' || plan.hasQuorum === true,
+    requireQuorum: world === 'tie-breaker' || requiresQuorum(seed),
   }
   const label = ({ failure, nodes, faults, traceHash }: RunOutcome, operations: number): Omit<Outcome, 'states'> => ({
     world,
@@ -125,7 +129,7 @@ export async function runKills(seed: number, setup: MapSetup): Promise<[RunOutco
   const members: { readonly node: (typeof net.nodes)[number]; readonly workload: MapWorkload }[] = []
   const start = async (): Promise<MapWorkload> => {
     const join = members.filter(({ node }) => !node.isClosed).map(({ node }) => node.address)
-    const node = await net.createNode({ join, ...(setup.requireQuorum && { partition: { expected: 3 } }) })
+    const node = await net.createNode({ join })
     const workload = new MapWorkload(node, history, members.length, () => net.now)
     members.push({ node, workload })
     return workload

@@ -10,6 +10,7 @@ const PROVIDERS = {
   share: 'payloads() from hearsay/plugins',
   fetch: 'payloads() from hearsay/plugins',
   acceptPayloads: 'payloads() from hearsay/plugins',
+  quorum: 'shardedMap() from hearsay/plugins',
   ring: 'ring() from hearsay/plugins',
   shardedMap: 'shardedMap() from hearsay/plugins',
   singleton: 'singleton() from hearsay/plugins',

@@ -4,7 +4,6 @@ import type { MembershipEvent, MemberView } from '../core/ports.ts'
 import type { Swim } from '../membership/swim/swim.ts'
 import type { Watched } from '../transport/exit-watcher.ts'
 import { instanceIn } from './metadata.ts'
-import type { Mounted } from './plugin.ts'
 
 const MAX_INSTANCES = 1024
 
@@ -23,7 +22,10 @@ export interface SilentMember extends Process {
 
 /** The interface that {@link Liveness} needs from its node. */
 export interface LivenessContext {
-  readonly swim: Mounted<Swim, MembershipEvent>
+  readonly swim: {
+    readonly layer: Swim
+    on<T extends MembershipEvent['type']>(type: T, listener: (event: MembershipEvent & { readonly type: T }) => void): void
+  }
   now(): number
   /** Runs an action on the layers, unless the node has closed. */
   run(action: () => void): void

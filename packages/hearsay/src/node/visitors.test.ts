@@ -1,6 +1,7 @@
 import { VISITOR_PREFIX } from 'hearsay-common'
 import { expect, it } from 'vitest'
 import { PARTITION_PROTOCOL } from '../features/partition/protocol/protocol.ts'
+import { QUORUM_PROTOCOL } from '../features/quorum/protocol/messages.ts'
 import { RING_PROTOCOL } from '../features/ring/protocol/protocol.ts'
 import { REPLICATION_PROTOCOL } from '../features/sharded-map/protocol/protocol.ts'
 import { MAP_PROTOCOL } from '../features/sharded-map/protocol/requests.ts'
@@ -83,7 +84,7 @@ it('gives a visitor no keys and no vote, whatever it runs, and revokes it by nam
   const maps = [a, b].map((node) => node.shardedMap('sessions'))
   await net.settle(Promise.all(Array.from({ length: 40 }, async (_, i) => maps[0]?.set(`session-${i}`, i))))
   const skipOwnCheck = (isSkipped: boolean): void => {
-    for (const one of [PARTITION_PROTOCOL, RING_PROTOCOL, MAP_PROTOCOL, REPLICATION_PROTOCOL])
+    for (const one of [PARTITION_PROTOCOL, QUORUM_PROTOCOL, RING_PROTOCOL, MAP_PROTOCOL, REPLICATION_PROTOCOL])
       Object.assign(one, { excludesVisitors: !isSkipped })
   }
   skipOwnCheck(true)

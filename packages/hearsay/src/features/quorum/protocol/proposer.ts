@@ -21,7 +21,9 @@ const DELAY = { rankMs: 100, rivalMs: 250 } as const
 /** A newcomer votes after this time even if its exit could not be proven, in milliseconds. */
 const UNWATCHED_MS = 2000
 /** How far a takeover raises the numbers of rosters and views. No machine that went on alone has used that many. */
-const JUMP = { rosters: 1_000_000, views: 2 ** 30 } as const
+const JUMP = { rosters: 1_000_000, views: 0x4000_0000 } as const
+/** A cluster's id has one bit for being in memory, 32 for the second of its founding, and 20 random ones. */
+const ID = { inMemory: 0x10_0000_0000_0000, second: 0x10_0000 } as const
 
 /**
  * What lets some machines change the roster. See README.md.
@@ -232,11 +234,11 @@ export class Proposer {
       since: roster.voters.find(({ id }) => id === one.id)?.since ?? number,
     }))
     if (authority === 'quorum') return { ...roster, number, voters }
-    const seconds = Math.min(Math.max(1, Math.floor(owner.wallClock() / 1000)), 2 ** 32 - 1)
+    const seconds = Math.min(Math.max(1, Math.floor(owner.wallClock() / 1000)), 0xffff_ffff)
     const views = Array.from(ledger.views.values(), ({ promised }) => promised.number)
     const floor = views.reduce((max, next) => Math.max(max, next), Math.max(seconds, roster.floor)) + JUMP.views
     // A cluster with disks prevails over one without, and otherwise the older one.
-    const newId = (machine.storage === STORAGES.memory ? 2 ** 52 : 0) + seconds * 2 ** 20 + (env.random() % 2 ** 20)
+    const newId = (machine.storage === STORAGES.memory ? ID.inMemory : 0) + seconds * ID.second + (env.random() % ID.second)
     const isOrdered = this.order === 'take over'
     const takeover = isOrdered ? { below: floor, survivors: [...this.#liveMachines] } : roster.takeover
     if (isOrdered && authority === 'founding') this.order = undefined
