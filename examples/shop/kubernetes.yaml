@@ -4,7 +4,7 @@ kind: Service
 metadata: { name: shop-gossip }
 spec:
   clusterIP: None
-  publishNotReadyAddresses: true # or the first pods cannot find each other
+  publishNotReadyAddresses: true # or new pods, and those without a quorum, cannot be found
   selector: { app: shop }
 ---
 apiVersion: apps/v1
@@ -20,6 +20,11 @@ spec:
       annotations: { prometheus.io/scrape: 'true', prometheus.io/port: '3000' }
     spec:
       terminationGracePeriodSeconds: 30
+      topologySpreadConstraints: # so that the loss of one machine leaves a quorum
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector: { matchLabels: { app: shop } }
       containers:
         - name: shop
           image: shop

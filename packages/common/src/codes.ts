@@ -134,8 +134,9 @@ export interface Codes {
    */
   ERR_DISK_FULL: 'HearsayError' | 'warning' | 'finding'
   /**
-   * No member owns keys in the ring, because none has a weight, or this node has no quorum.
-   * Remedy: Open the ring on a member with a positive `weight`, await `ring.ready()`, and check `node.findings()`.
+   * This node has no quorum for the map or ring, or no member owns keys in it, because none has a weight.
+   * Remedy: Without a quorum, see `ERR_NO_QUORUM`. Otherwise, open the map or ring on a member with a positive
+   * `weight`, and await `ready()`.
    */
   ERR_EMPTY_RING: 'HearsayError'
   /**
@@ -160,7 +161,8 @@ export interface Codes {
    */
   ERR_FORBIDDEN: 'http'
   /**
-   * A peer, a durable folder or a data directory belongs to another datacenter or cluster.
+   * A peer, a durable folder or a data directory belongs to another datacenter or cluster. Or this node serves no keys,
+   * because its data directory is a copy of another member's.
    * Remedy: Correct the datacenter or the seeds of the node that is wrong, and remove failed members whose address it
    * has taken. For data, the message has the commands that discard or adopt it.
    */
@@ -172,7 +174,7 @@ export interface Codes {
   ERR_FOREIGN_LABEL: 'WireError'
   /**
    * A ring key had two states, usually after a partition or a pause, and one was discarded.
-   * Remedy: Set the ring's `merge` option to keep both, or `requireQuorum` to serve on one side only.
+   * Remedy: Set the ring's `merge` option to keep both, or `requireQuorum: true` to serve on one side only.
    */
   ERR_HANDOFF_CONFLICT: 'warning'
   /**
@@ -209,7 +211,8 @@ export interface Codes {
   ERR_JOIN_REFUSED: 'warning'
   /**
    * All members that had a copy of some keys of a sharded map are gone, so those keys are now empty.
-   * Remedy: Rebuild the keys in the map's `loss` event, unless the cause is a partition, after which they return. To prevent it, raise `backups`.
+   * Remedy: Rebuild the keys in the map's `loss` event. To prevent it, give the nodes a `dataDir`, or raise `backups`.
+   * With `requireQuorum: false`, the cause can be a partition, after which the keys return.
    */
   ERR_KEYS_LOST: 'warning'
   /**
@@ -353,10 +356,12 @@ export interface Codes {
    */
   ERR_NO_HANDLER: 'HearsayError'
   /**
-   * This node is not in a majority of the voters. A store has refused the write. The work of a ring was cut off, and
-   * may or may not be saved.
-   * Remedy: Start the missing members, or repair the network. If they have stopped for good, run `hearsay
-   * forget-missing`.
+   * This node reaches too few voters, or waits for a seed before it founds a cluster. Its maps, singletons and rings
+   * with state do not serve, and work that was cut off may or may not be saved. With the `partition` option, it can
+   * also mean that a store has refused a write in a minority.
+   * Remedy: Start the missing machines, or repair the network. If they are dead, run `hearsay take-over`, or for a
+   * store `hearsay forget-missing`. If no cluster exists yet, run `hearsay bootstrap`. Two servers avoid the wait with
+   * `hearsay witness` on a third machine.
    */
   ERR_NO_QUORUM: 'HearsayError' | 'warning' | 'finding'
   /**
@@ -588,6 +593,7 @@ export interface Codes {
   /**
    * A member, a gateway or the strong store that the operation needs is down or unreachable.
    * Remedy: Retry later. Start the missing members or repair the network. Remove them if they are gone for good.
+   * For the keys of a sharded map, run `hearsay take-over` instead.
    */
   ERR_UNAVAILABLE: 'HearsayError' | 'warning' | 'finding' | 'http'
   /**
