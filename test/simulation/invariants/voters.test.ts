@@ -7,11 +7,12 @@ import { CounterRing } from '../../support/counter-ring.ts'
 async function run(checkInvariants: boolean): Promise<void> {
   const cluster = new CounterRing({ checkInvariants })
   const { net } = cluster
-  const start = (name: string) => cluster.start(name, { requireQuorum: true }, { partition: { expected: 4 } })
+  const start = (name: string) => cluster.start(name, {}, { partition: { expected: 4 } })
   const members = [await start('a'), await start('b'), await start('c'), await start('d')] as const
   const nodes = members.map(({ node }) => node)
   await net.settle(Promise.all(members.map(({ ring }) => ring.ready())))
-  members[0].ring.setWeight(0)
+  await net.advance(15_000)
+  await net.settle(members[0].ring.close())
   await net.advance(1000)
   net.partition(nodes.slice(0, 2), nodes.slice(2))
   await net.advance(15_000)

@@ -59,7 +59,7 @@ describe('the processes of a data directory', () => {
     await net.settle(second.ready())
     expect(net.now - startedAt).toBeLessThan(50)
     await net.advance(60_000)
-    expect(disk.list()).toEqual(['/data/cluster', '/data/processes/0.address', '/data/version'])
+    expect(disk.list()).toEqual(['/data/cluster', '/data/machine', '/data/processes/0.address', '/data/version'])
     expect(warnings).toEqual([])
   })
 

@@ -2,13 +2,12 @@ import { describe, expect, it } from 'vitest'
 import { type Counter, CounterRing, keyOwnedBy, keysOf } from '../../../../../test/support/counter-ring.ts'
 import { sample } from '../../../../../test/support/size.ts'
 
-const VOTER = { partition: { expected: 3 } }
 const KEYS = keysOf(200)
 
 async function startThree(seed = 1, requireQuorum = true) {
   const cluster = new CounterRing({ seed })
   const start = (name: string, join = cluster.live.map(({ node }) => node.address)): Promise<Counter> =>
-    cluster.start(name, { requireQuorum }, { ...VOTER, join })
+    cluster.start(name, { requireQuorum }, { join })
   const a = await start('a')
   const b = await start('b')
   const c = await start('c')
@@ -74,7 +73,7 @@ describe('ring: exclusive ownership', () => {
     const request = (): Promise<unknown>[] => keys.map((key) => c.ring.request(key).catch((error: unknown) => error))
     const cutOff = async (): Promise<void> => {
       net.partition([a.node, b.node], [c.node])
-      await net.until(() => !c.ring.owns(keys[1] as string), 3000, 100)
+      await net.until(() => !c.ring.owns(keys[1] as string), 5100, 100)
     }
     await cutOff()
     const delayed = request()
@@ -96,19 +95,22 @@ describe('ring: exclusive ownership', () => {
   it('reports a member that owns keys without requireQuorum', async () => {
     const { cluster, net, a } = await startThree()
     expect(a.node.findings()).toEqual([])
-    await cluster.start('plain', {}, { ...VOTER, join: 'a' })
+    await cluster.start('plain', { requireQuorum: false }, { join: 'a' })
     await net.advance(5000)
     expect(a.node.findings()).toMatchObject([{ code: 'ERR_BAD_OPTION', message: expect.stringContaining('plain') }])
   })
 
-  it('does not report the success of a handler that was paused past its lease', async () => {
+  it.each([
+    { others: ['b', 'c'], result: 'ERR_NO_QUORUM' },
+    { others: [], result: 'resolved' }, // the lease of the only member has no end
+  ])('has the result $result for a handler that was paused for longer than a lease', async ({ others, result }) => {
     const cluster = new CounterRing()
     const { net } = cluster
-    const handle = (): void => net.block((cluster.all[0] as Counter).node, 3000)
-    const a = await cluster.start('a', { requireQuorum: true, handle }, { partition: { expected: 1 } })
-    await net.until(() => a.ring.owns('key'), 60_000, 100)
-    expect(await cluster.codeOf(a.ring.request('key'))).toBe('ERR_NO_QUORUM')
-    await net.until(() => a.ring.owns('key'), 3500)
+    const a: Counter = await cluster.add('a', { handle: () => net.block(a.node, 6000) })
+    for (const name of others) await cluster.add(name)
+    const key = keyOwnedBy(a, 'a')
+    expect(await cluster.codeOf(a.ring.request(key))).toBe(result)
+    await net.until(() => a.ring.owns(key), 10_000)
   })
 
   it.each(sample([1, 2, 3, 4, 5, 6]))(

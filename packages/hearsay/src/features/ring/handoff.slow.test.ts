@@ -25,6 +25,8 @@ function holders(cluster: CounterRing, key: string): string[] {
   return cluster.live.filter(({ counts }) => counts.has(key)).map(({ name }) => name)
 }
 
+const AVAILABLE = { requireQuorum: false } as const
+
 describe('ring: handoff', () => {
   it('blames no member while a new cluster waits for a seed that is switched off', async () => {
     const net = virtualNetwork({ plugins: [ringPlugin()] })
@@ -329,12 +331,12 @@ describe('ring: handoff', () => {
   it('hands keys to a new member that the others hear of only after the old owner has closed the ring', async () => {
     const cluster = new CounterRing()
     const { net } = cluster
-    const a = await cluster.add('a')
-    const old = await cluster.add('old')
+    const a = await cluster.add('a', AVAILABLE)
+    const old = await cluster.add('old', AVAILABLE)
     const keys = keysOf(100).filter((key) => a.ring.owner(key).name === 'old')
     await cluster.increment(a, keys)
     net.drop('udp') // no gossip
-    const b = await cluster.start('b', {}, { join: 'old' })
+    const b = await cluster.start('b', AVAILABLE, { join: 'old' })
     net.addLatency(500, [b.node], [a.node])
     await net.until(() => b.counts.size > 0)
     await net.settle(old.ring.close())
@@ -478,8 +480,8 @@ describe('ring: handoff', () => {
   it('merges the states of both sides after a partition, or warns that it discarded one', async () => {
     for (const merge of [(local: number, received: number) => Math.max(local, received), undefined]) {
       const cluster = new CounterRing()
-      const a = await cluster.add('a', { merge })
-      const b = await cluster.add('b', { merge })
+      const a = await cluster.add('a', { ...AVAILABLE, merge })
+      const b = await cluster.add('b', { ...AVAILABLE, merge })
       const key = keyOwnedBy(a, 'a')
       const heal = cluster.net.partition([a.node], [b.node])
       await cluster.net.advance(40_000)
@@ -494,8 +496,8 @@ describe('ring: handoff', () => {
 
   it('takes back the newer state after a long pause, before serving again', async () => {
     const cluster = new CounterRing()
-    const a = await cluster.add('a')
-    const b = await cluster.add('b')
+    const a = await cluster.add('a', AVAILABLE)
+    const b = await cluster.add('b', AVAILABLE)
     const key = keyOwnedBy(a, 'a')
     await cluster.increment(a, [key])
     cluster.net.pause(a.node)

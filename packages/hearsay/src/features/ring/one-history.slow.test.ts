@@ -11,11 +11,11 @@ const REGISTER: Options = (state) => ({
   handle: (key, value) => (value === undefined ? state.get(key) : void state.set(key, value)),
 })
 
-async function start(size: number, options: Options, expected?: number) {
+async function start(size: number, options: Options) {
   const net = virtualNetwork({ seed: 1, plugins: [ring()] })
   const add = async (own: Options = options) => {
     const join = net.nodes.map(({ address }) => address)
-    const node = await net.createNode({ join, ...(expected !== undefined && { partition: { expected } }) })
+    const node = await net.createNode({ join })
     const state = new Map<string, never>()
     node.on('warning', () => {})
     return {
@@ -71,7 +71,7 @@ describe('a key in a ring', () => {
         return balance
       },
     })
-    const { net, members, ask } = await start(5, account, 3)
+    const { net, members, ask } = await start(5, account)
     await ask(members[0], 'k', 100)
     const owner = members.find((one) => one.ring.owns('k')) as (typeof members)[0]
     const others = members.filter((one) => one !== owner)
@@ -248,17 +248,17 @@ describe('a key in a ring', () => {
         return value === undefined ? state.get(key) : void state.set(key, value)
       },
     })
-    const { net, members, ask } = await start(3, slow, 3)
+    const { net, members, ask } = await start(3, slow)
     const [a, b] = members
     const key = KEYS.find((one) => a.ring.owns(one)) as string
-    net.setTimeout(() => net.block(a.node, 2500), 100)
+    net.setTimeout(() => net.block(a.node, 5200), 100)
     expect([await ask(b, key, 'late'), await ask(b, key, 'acknowledged')]).toEqual(['ERR_NO_QUORUM', undefined])
     await net.advance(8000)
     expect(await ask(b, key)).toBe('acknowledged')
   })
 
   it.each([
-    { requireQuorum: true, pauseMs: 2500, lateMs: 12_000 },
+    { requireQuorum: true, pauseMs: 5200, lateMs: 12_000 },
     { requireQuorum: false, pauseMs: 9000, lateMs: 11_000 },
   ])(
     'runs no other work on a key until a handler from before a pause has ended: %o',
@@ -272,7 +272,7 @@ describe('a key in a ring', () => {
           return state.get(key)
         },
       })
-      const { net, members, ask } = await start(3, slow, 3)
+      const { net, members, ask } = await start(3, slow)
       const [a, b] = members
       const key = KEYS.find((one) => a.ring.owns(one)) as string
       net.setTimeout(() => net.block(a.node, pauseMs), 100)
@@ -324,7 +324,7 @@ describe('a key in a ring', () => {
   })
 
   it('survives an outage in which no member has a majority', async () => {
-    const { net, members, askAll } = await start(3, (state) => ({ ...REGISTER(state), requireQuorum: true }), 3)
+    const { net, members, askAll } = await start(3, (state) => ({ ...REGISTER(state), requireQuorum: true }))
     const [a, b, c] = members
     await askAll(a, 1)
     net.partition([a.node], [b.node, c.node])
@@ -338,7 +338,7 @@ describe('a key in a ring', () => {
   it.each(['leaves', 'gives its keys up'])(
     'is handed over by a member that returns without a quorum, and %s',
     async (how) => {
-      const { net, members, ask } = await start(3, (state) => ({ ...REGISTER(state), requireQuorum: true }), 3)
+      const { net, members, ask } = await start(3, (state) => ({ ...REGISTER(state), requireQuorum: true }))
       const [a, b] = members
       const key = KEYS.find((one) => a.ring.owns(one)) as string
       await ask(b, key, 'kept')
@@ -385,10 +385,10 @@ describe('work that is cut off', () => {
     expect(await ask(b, key)).toBe('acknowledged')
   })
 
-  it.each(['changed', 'deleted'])(
-    'includes a hold that has outlasted a pause, in which its key was %s',
-    async (how) => {
-      const { net, members, ask } = await start(3, REGISTER)
+  it.each(['changed', 'deleted'].flatMap((how) => [true, false].map((requireQuorum) => ({ how, requireQuorum }))))(
+    'includes a hold that has outlasted a pause, in which its key was $how (requireQuorum: $requireQuorum)',
+    async ({ how, requireQuorum }) => {
+      const { net, members, ask } = await start(3, (state) => ({ ...REGISTER(state), requireQuorum }))
       const [a, b] = members
       const key = KEYS.find((one) => a.ring.owns(one)) as string
       await ask(b, key, 'old')
@@ -397,7 +397,7 @@ describe('work that is cut off', () => {
       await net.advance(9000)
       await (how === 'changed' ? ask(b, key, 'new') : net.settle(b.ring.deleteState(key)))
       await net.advance(10_000)
-      expect(hold?.signal.reason).toMatchObject({ code: 'ERR_MEMBER_LOST' })
+      expect(hold?.signal.reason).toMatchObject({ code: requireQuorum ? 'ERR_NO_QUORUM' : 'ERR_MEMBER_LOST' })
       a.state.set(key, 'late')
       await net.settle(Promise.resolve(hold?.release()))
       expect(await ask(b, key)).toBe(how === 'changed' ? 'new' : undefined)
@@ -414,7 +414,7 @@ describe('work that is cut off', () => {
           return value === undefined ? state.get(key) : void state.set(key, value)
         },
       })
-      const { net, members, ask } = await start(3, slow, 3)
+      const { net, members, ask } = await start(3, slow)
       const [a, b, c] = members
       const key = KEYS.find((one) => a.ring.owns(one)) as string
       await ask(b, key, 'old')
@@ -432,7 +432,7 @@ describe('work that is cut off', () => {
   )
 
   it('leaves no state that it has loaded before its lease ended, although the key had none', async () => {
-    const { net, members, ask } = await start(3, (state) => ({ ...REGISTER(state), requireQuorum: true }), 3)
+    const { net, members, ask } = await start(3, (state) => ({ ...REGISTER(state), requireQuorum: true }))
     const [a, b, c] = members
     const key = KEYS.find((one) => a.ring.owns(one)) as string
     const hold = await net.settle(a.ring.acquire(key))

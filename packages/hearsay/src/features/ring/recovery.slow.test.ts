@@ -68,10 +68,10 @@ describe('ring: starting and closing', () => {
       await net.advance(10_000)
       return net.counters.datagramsSent - before
     }
-    for (const name of ['a', 'b', 'c']) await cluster.add(name, {}, { partition: { expected: 3 } })
+    for (const name of ['a', 'b', 'c']) await cluster.add(name, { requireQuorum: false })
     const idle = await countPackets()
     const rings = cluster.all.map(({ node }: Counter) => node.ring('exclusive', { requireQuorum: true }))
-    expect(await countPackets()).toBeGreaterThan(idle + 200)
+    expect(await countPackets()).toBeGreaterThan(idle + 100)
     await net.settle(Promise.all(rings.map((ring) => ring.close())))
     expect(await countPackets()).toBeLessThan(idle + 20)
   })

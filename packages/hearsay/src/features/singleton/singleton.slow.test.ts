@@ -134,7 +134,7 @@ describe('singleton', () => {
 
   it('with requireQuorum, runs only in the majority', async () => {
     const { net, all, add, running } = createCluster()
-    for (const name of ['a', 'b', 'c']) await add(name, { requireQuorum: true }, { partition: { expected: 3 } })
+    for (const name of ['a', 'b', 'c']) await add(name)
     await net.until(() => running().length === 1, 60_000, 100)
     const [holder] = running() as [Candidate]
     net.partition(
