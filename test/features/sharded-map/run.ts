@@ -2,11 +2,10 @@ import { randomInt } from 'hearsay-common'
 import { virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
 import { layoutOf } from '../../simulation/deployments/layout.ts'
 import { runLayout } from '../../simulation/deployments/run.ts'
-import { CHECKERS } from '../../simulation/whole-node/checkers.ts'
-import type { Checker, History } from '../../simulation/whole-node/history.ts'
+import type { Checker } from '../../simulation/whole-node/history.ts'
 import { pick, randomStream, SECOND, shardingPlanOf } from '../../simulation/whole-node/plan.ts'
 import { runPlan } from '../../simulation/whole-node/run.ts'
-import type { Cause } from '../../simulation/whole-node/timeline.ts'
+import { MAP_RUN_CHECKERS } from '../../simulation/whole-node/sharding/map-checkers.ts'
 import type { RunOutcome } from '../../support/seed.ts'
 import { mapViolations } from './checker.ts'
 import { type DiskWorld, runDisks } from './disks.ts'
@@ -37,15 +36,6 @@ export interface Outcome extends RunOutcome {
 const CYCLE = ['kills', 'partitions', 'tie-breaker', 'whole-node', 'partitions'] as const
 /** Consecutive seeds cycle through these. A run of `deployments` costs as much as ten of the others. */
 const WORLDS: readonly Outcome['world'][] = [...CYCLE, ...CYCLE, ...CYCLE, 'deployments', ...CYCLE.slice(1)]
-
-const BECOMES_READY: Checker = {
-  name: 'the map becomes ready',
-  withinMs: 120 * SECOND,
-  violations: ({ map }) =>
-    (map as MapHistory).members.flatMap(({ readyAt, endedAt }, client) =>
-      (readyAt ?? endedAt) === undefined ? `client ${client} is not ready` : [],
-    ),
-}
 
 /** Runs one seed in its world. The even seeds have data directories. The same seed always gives the same outcome. */
 export async function runSeed(seed: number): Promise<Outcome> {
@@ -99,22 +89,13 @@ async function runWorld(seed: number): Promise<Omit<Outcome, 'states'>> {
     return label(outcome, outcome.mapOperations)
   }
   let operations = 0
-  const checker: Checker = {
-    name: 'the map keeps its guarantees',
-    violations(history) {
-      const map = history.map as MapHistory
-      operations = map.operations.length
-      return [...needlessWarnings(history), ...mapViolations(map, faultsOf(history), history.live[0]?.view?.at ?? 0)]
-    },
+  const counter: Checker = {
+    name: 'counts the operations',
+    violations: ({ map }) => ((operations = (map as MapHistory).operations.length), []),
   }
-  return label(
-    await runPlan({ ...plan, map: setup, isStrict: seed % 16 === 0 }, {}, [
-      ...CHECKERS.filter(({ withinMs }) => withinMs !== undefined),
-      BECOMES_READY,
-      checker,
-    ]),
-    operations,
-  )
+  const checkers = [...MAP_RUN_CHECKERS, counter]
+  const outcome = await runPlan({ ...plan, hasQuorum: setup.requireQuorum, map: setup, isStrict: seed % 16 === 0 }, {}, checkers)
+  return label(outcome, operations)
 }
 
 /**
@@ -166,37 +147,3 @@ export async function runKills(seed: number, setup: MapSetup): Promise<[RunOutco
   return [{ nodes: members.length, faults: 6, traceHash: net.traceHash, failure }, history.operations.length]
 }
 
-/** The checker judges the losses and the merges. Any other warning about the map needs a fault, and a bug is never excused. */
-function* needlessWarnings({ processes, timeline }: History): Iterable<string> {
-  for (const { name, warnings } of processes) {
-    for (const { code, message, at } of warnings) {
-      const hadFault = timeline.causes.some(({ from, to }) => from <= at && at <= to + 60 * SECOND)
-      const isExpected =
-        ['ERR_KEYS_LOST', 'ERR_UNCONFIRMED'].includes(code) || (hadFault && code.startsWith('ERR_HANDOFF_'))
-      if (code === 'ERR_INTERNAL' || (message.includes('"numbers"') && (!isExpected || code === 'ERR_HANDOFF_FAILED')))
-        yield `${name} warned at ${at} ms: ${code} ${message}`
-    }
-  }
-}
-
-function faultsOf(history: History): Fault[] {
-  const { timeline, processes, minorities } = history
-  const kindOf = ({ kind, a, from }: Cause): Fault['kind'] => {
-    if (kind === 'verdict') return timeline.between(a, a, from, from, ['pause']).length > 0 ? 'pause' : 'partition'
-    if (kind === 'heavy loss' || kind === 'name in use') return 'partition'
-    return kind === 'broken link' ? 'delay' : kind
-  }
-  return [
-    ...timeline.causes.map((cause) => ({
-      kind: kindOf(cause),
-      client: processes.indexOf(cause.a),
-      from: cause.from,
-      to: cause.to,
-    })),
-    ...minorities.map(({ from, to = history.roundAt(from).recoveredAt ?? Infinity }) => ({
-      kind: 'minority' as const,
-      from,
-      to,
-    })),
-  ]
-}

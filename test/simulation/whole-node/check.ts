@@ -22,7 +22,7 @@ const VARIANTS: Readonly<Record<string, (plan: Plan) => boolean>> = {
   'with more than 32 members': ({ nodes }) => nodes > 32,
   'with mixed settings': ({ hasMixedSettings }) => hasMixedSettings === true,
   'with extreme settings': ({ tunables }) => tunables !== undefined,
-  'with requireQuorum': ({ hasQuorum }) => hasQuorum === true,
+  'with a map': ({ map }) => map !== undefined,
   'with all features': ({ workload }) => workload === 'everything',
 }
 

@@ -1,5 +1,6 @@
 import { randomInt, sampleItems } from 'hearsay-common'
 import { MemoryDisk, type VirtualNodeOptions } from '../../../packages/hearsay/src/testing/index.ts'
+import type { MapNode } from '../../features/sharded-map/workload.ts'
 import { Application, TOPICS } from './application.ts'
 import { History, type Process } from './history.ts'
 import { type LinkRule, Links } from './links.ts'
@@ -7,7 +8,7 @@ import type { MailboxNode } from './mailbox.ts'
 import { HORIZON_MS, MINUTE, pick, type Plan, randomStream, uses } from './plan.ts'
 import { settingsOf } from './settings.ts'
 import { committed, type Holdings } from './state/ledger.ts'
-import { PROMPT_MS, Timeline } from './timeline.ts'
+import { OUTAGES, PROMPT_MS, Timeline } from './timeline.ts'
 import { networkTunables, stallProcesses } from './tunables.ts'
 import { type DataNetwork, dataNetwork, type DataNode } from '../../support/data-node.ts'
 
@@ -281,21 +282,27 @@ export class Cluster {
     }
   }
 
-  /** Follows a finding that says to call `forgetMissing()` or `remove()`, as an operator would who knows that machines are gone. */
+  /** Follows a finding that says to call `takeOver()`, `bootstrap()` or `remove()`, as an operator would who knows that machines are gone. */
   followAdvice(): void {
     const { startedAt } = this.history.roundAt(this.net.now)
-    const isGone = ({ end, leave }: Process): boolean =>
-      end !== undefined && end.at >= startedAt && (leave?.unconfirmed.some(({ kind }) => kind === 'vote') ?? true)
-    if (this.#plan.hasQuorum !== true || !this.history.processes.some(isGone)) return
-    const advised = this.running.filter(({ node }) =>
-      node.findings().some(({ advice }) => advice.includes('forgetMissing')),
-    )
-    for (const { node } of this.#plan.isStrict === true ? advised : advised.slice(0, 1)) node.partition?.forgetMissing()
+    if (this.#plan.hasQuorum !== true || !this.history.processes.some((one) => this.#isMissing(one, startedAt))) return
+    const advises = (call: string): Application | undefined =>
+      this.running.find(({ node }) => node.findings().some(({ advice }) => advice.includes(call)))
+    const survivor = advises('quorum.takeOver()')?.node as MapNode | undefined
+    if (survivor === undefined) advises('node.bootstrap()')?.node.bootstrap()
+    else survivor.quorum.takeOver().catch(() => {})
     for (const { node } of this.running) {
       const finding = node.findings().find(({ code, advice }) => code === 'ERR_UNAVAILABLE' && advice.includes('prune'))
       for (const name of finding?.message.split(': ').at(-1)?.split(', ') ?? [])
         node.remove(name, { prune: true }).catch(() => {})
     }
+  }
+
+  /** Returns whether a process has ended since some time, and may not have handed its vote over. */
+  #isMissing(process: Process, since: number): boolean {
+    const { end } = process
+    if (end === undefined || end.at < since) return false
+    return end.how !== 'leave' || this.history.timeline.around(process, end.at, this.net.now, OUTAGES).length > 0
   }
 
   #recordPause(applications: readonly Application[], isPaused: boolean): void {
@@ -317,12 +324,7 @@ export class Cluster {
     timeline.update()
     const round = rounds.at(-1)
     if (this.#plan.hasQuorum !== true || round === undefined) return
-    const missing = processes.filter(
-      ({ end, leave }) =>
-        end !== undefined &&
-        end.at >= round.startedAt &&
-        (end.how !== 'leave' || leave?.unconfirmed.some(({ kind }) => kind === 'vote') === true),
-    )
+    const missing = processes.filter((process) => this.#isMissing(process, round.startedAt))
     for (const process of processes.filter(
       ({ end, leave }) => (end?.how ?? 'leave') === 'leave' && leave === undefined,
     )) {

@@ -162,7 +162,7 @@ function restart({ cluster, random, wait }: FaultContext, how: (typeof ENDINGS)[
     const victim = victims[0] as Application
     await Promise.race([victim.publish(pick([...TOPICS, BROADCASTS], random)), cluster.net.sleep(1)])
     await cluster.stop(victim, how)
-    if (cluster.live.length > 2 && cluster.history.plan.hasQuorum !== true && randomInt(random, 4) === 0) return
+    if (cluster.live.length > 2 && randomInt(random, 4) === 0) return
     await wait()
     await cluster.restart(victim, random)
   })

@@ -110,7 +110,7 @@ export interface Plan {
   /** Whether the nodes run in strict mode, which implies encryption. */
   readonly isStrict?: boolean
   readonly workload: keyof typeof WORKLOADS
-  /** Whether the nodes have the `partition` option, and the ring and the singleton have `requireQuorum`. */
+  /** Whether the ring and the singleton need a quorum, as they do by default. */
   readonly hasQuorum?: boolean
   /** If set, a `sharding` run uses a sharded map instead of the ring, the singleton and the cache. */
   readonly map?: MapSetup
@@ -200,8 +200,6 @@ const SHARDING_FAULTS: readonly (readonly FaultKind[])[] = [
   CHANGES_IN_PARTITIONS,
   [...BAD_LINKS, 'cold connections'],
 ]
-/** The faults that shrink a cluster below `expected`, which then cannot form again after a loss. */
-const SHRINKING: readonly FaultKind[] = ['mass scale-down', 'lost disks']
 
 /** What an operator or an application does on purpose. */
 const OPERATIONS: readonly FaultKind[] = [
@@ -216,7 +214,7 @@ const OPERATIONS: readonly FaultKind[] = [
   'limits',
 ]
 /** The kinds that can consist of more than one fault. */
-const MULTIPLE: readonly FaultKind[] = [...CHANGES_IN_PARTITIONS, ...SHRINKING, ...SCENARIOS, 'paused holders']
+const MULTIPLE: readonly FaultKind[] = [...CHANGES_IN_PARTITIONS, 'mass scale-down', 'lost disks', ...SCENARIOS, 'paused holders']
 
 /** Returns whether nothing goes wrong in a round. Such a round has no excuses. */
 export function isGraceful(faults: readonly Fault[]): boolean {
@@ -266,7 +264,7 @@ function enlarged(plan: Plan, random: () => number): Plan {
   const first = pick(hasState ? (['paused holders', 'start in a partition'] as const) : kinds, random)
   const faults = [first, 'late joiner' as const].map((kind) => faultOf(kind, 0, [13 * SECOND, 27 * SECOND], random))
   const workload = hasState ? 'mixed' : plan.workload
-  return { ...plan, nodes: 33 + randomInt(random, 4), workload, hasQuorum: false, hasGauges: false, faults }
+  return { ...plan, nodes: 33 + randomInt(random, 4), workload, hasQuorum: workload === 'sharding', hasGauges: false, faults }
 }
 
 function faultOf(kind: FaultKind, round: number, durations: readonly number[], random: () => number): Fault {
@@ -294,11 +292,9 @@ function membershipPlanOf(seed: number, random: () => number): Plan {
 
 /** All features share the nodes and their connections. */
 function everythingPlanOf(seed: number, random: () => number): Plan {
-  const hasQuorum = randomInt(random, 3) === 0
-  const all = [...MESSAGE_FAULTS, ...PARTIAL_PARTITIONS, ...DISK_FAULTS, 'deploys' as const, 'paused holders' as const]
-  const kinds = all.filter((kind) => !hasQuorum || !SHRINKING.includes(kind))
+  const kinds = [...MESSAGE_FAULTS, ...PARTIAL_PARTITIONS, ...DISK_FAULTS, 'deploys' as const, 'paused holders' as const]
   const faults = [0, 0, 1, 1].map((round) => faultOf(pick(kinds, random), round, SHORT_MS.slice(1, 5), random))
-  return { seed, nodes: pick([3, 3, 3, 4], random), ...networkOf(random), workload: 'everything', hasQuorum, faults }
+  return { seed, nodes: pick([3, 3, 3, 4], random), ...networkOf(random), workload: 'everything', hasQuorum: true, faults }
 }
 
 /** Most clusters are small, because they are cheap and lose a larger share to each fault. */
@@ -354,16 +350,16 @@ function statePlanOf(seed: number, random: () => number): Plan {
   }
 }
 
-/** Half of these runs require a quorum. Planned changes overlap the other faults. */
+/** A third of these runs use a map, in place of the ring, the singleton and the cache. Planned changes overlap the other faults. */
 export function shardingPlanOf(seed: number, random: () => number): Plan {
-  const hasQuorum = randomInt(random, 2) === 0
-  const nodes = pick([hasQuorum ? 3 : 2, 3, 3, 3, 4, 4, 5, 5, 7], random)
+  const hasMap = randomInt(random, 3) === 0
+  const nodes = pick([2, 3, 3, 3, 4, 4, 5, 5, 7], random)
   const faults = (nodes > 5 ? [0] : [0, 1]).flatMap((round) => {
     const group = pick(SHARDING_FAULTS, random)
     const others = [...PLANNED_CHANGES, ...PLANNED_CHANGES, ...(group === PLANNED_CHANGES ? [] : CRASHES), ...group]
     return Array.from({ length: pick([1, 2, 2, 3], random) }, (_, i) => {
       const isLong = i === 0 && group === ABSENCES && randomInt(random, 3) === 0
-      const kinds = (i === 0 ? group : others).filter((kind) => !hasQuorum || !SHRINKING.includes(kind))
+      const kinds = i === 0 ? group : others
       return faultOf(pick(kinds, random), round, isLong ? LONG_MS : SHORT_MS.slice(0, 7), random)
     })
   })
@@ -372,7 +368,8 @@ export function shardingPlanOf(seed: number, random: () => number): Plan {
     nodes,
     ...networkOf(random),
     workload: 'sharding',
-    hasQuorum,
+    hasQuorum: true,
+    ...(hasMap && { map: { backups: 1, requireQuorum: true } }),
     regions: pick([1, 1, 2], random),
     faults,
   }

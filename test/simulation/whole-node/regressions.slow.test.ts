@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { planOf } from './plan.ts'
+import { planOf, planWith } from './plan.ts'
 import { runPlan } from './run.ts'
 
 it.for([
@@ -17,3 +17,11 @@ it.for([
 ] as const)('seed %i: %s', async ([seed]) => {
   expect((await runPlan(planOf(seed))).failure).toBeUndefined()
 })
+
+it.for(['partition', 'one-way partition', 'pause', 'leave in a partition'] as const)(
+  'keeps the guarantees of a ring and a singleton without a quorum in a %s',
+  async (kind) => {
+    const plan = planWith(kind, 27, { workload: 'sharding', hasQuorum: false })
+    expect((await runPlan(plan)).failure).toBeUndefined()
+  },
+)

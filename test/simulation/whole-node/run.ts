@@ -4,6 +4,7 @@ import { entriesOf } from '../../support/history-file.ts'
 import type { RunOutcome } from '../../support/seed.ts'
 import { TOPICS } from './application.ts'
 import { CHECKERS } from './checkers.ts'
+import { MAP_RUN_CHECKERS } from './sharding/map-checkers.ts'
 import { Cluster, type Sabotage, startCluster } from './cluster.ts'
 import { INJECTORS } from './faults.ts'
 import { BROADCASTS, type Checker, type History, type Round } from './history.ts'
@@ -62,8 +63,6 @@ const ACTION_MS = 250
 const MAX_ACTIONS = 600
 /** How long the workload continues after the faults. */
 const AFTERMATH_MS = 5 * SECOND
-/** The time in which new nodes agree on their first quorum. */
-const FORMATION_MS = 15 * SECOND
 /** How long extreme settings may delay convergence. */
 const EXTREME_MS = 400 * SECOND
 /** How long the cluster has to recover by itself, before the operator reads its findings. */
@@ -85,7 +84,7 @@ const OVERTIME_MS = 10 * MINUTE
 export async function runPlan(
   plan: Plan,
   sabotage: Sabotage = {},
-  checkers: readonly Checker[] = CHECKERS,
+  checkers: readonly Checker[] = plan.map === undefined ? CHECKERS : MAP_RUN_CHECKERS,
 ): Promise<Outcome> {
   const run = new Run(plan, sabotage, checkers)
   const restore = sabotage.patch?.()
@@ -199,7 +198,6 @@ class Run {
     this.#silences = 0
     const random = randomStream(this.#plan.seed, `workload ${index}`)
     const fullMs = Math.max(0, ...faults.map((fault) => (fault.isFastForwarded ? 0 : fault.durationMs)))
-    if (index < 0 && this.#plan.hasQuorum === true) await net.advance(FORMATION_MS)
     const stopWorkload = this.#startWorkload(Math.max(ACTION_MS, fullMs / MAX_ACTIONS), random)
     await this.#injectAll(faults)
     round.healedAt = net.now

@@ -22,7 +22,7 @@ const MIXED_SETTINGS: readonly VirtualNodeOptions[] = [
 
 /** Returns the options that a plan gives one node. */
 export function settingsOf(plan: Plan, random: () => number): VirtualNodeOptions {
-  const { isEncrypted, regions, hasQuorum, hasMixedSettings, tunables = {} } = plan
+  const { isEncrypted, regions, hasMixedSettings, tunables = {} } = plan
   const plugins = [
     ...(uses(plan, 'sharding') ? [ring(), singleton(), cache(), ...(plan.map ? [shardedMap()] : [])] : []),
     ...(uses(plan, 'catalog') ? [catalog()] : []),
@@ -32,7 +32,6 @@ export function settingsOf(plan: Plan, random: () => number): VirtualNodeOptions
     plugins: plugins as never,
     ...(isEncrypted && { key: KEY }),
     ...(regions > 1 && { region: `region-${randomInt(random, regions)}` }),
-    ...(hasQuorum === true && { partition: { expected: plan.nodes } }),
     ...nodeTunables(tunables),
     ...(hasMixedSettings === true && pick(MIXED_SETTINGS, random)),
   }

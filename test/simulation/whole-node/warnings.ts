@@ -45,10 +45,6 @@ const isAboutCorruption: Excuse = (history, _, { at }) =>
 /** A write keeps the time of its writer's clock, and can arrive after that was corrected. */
 const hadSkew: Excuse = ({ skews }, _, { at }) => skews.some(({ from }) => from <= at)
 
-/** More processes than `expected` were running, at some time in the last minute. */
-const hasGrown: Excuse = ({ plan, processes }, _, { at }) =>
-  processes.filter(({ startedAt, end }) => startedAt <= at && (end?.at ?? at) >= at - MINUTE).length > plan.nodes
-
 /** Some member still lists an earlier process with the same name. */
 const hasListedNamesake: Excuse = ({ processes, timeline }, process, { at }) =>
   processes.some(
@@ -91,7 +87,6 @@ const WARNINGS: Readonly<Record<string, Excuse>> = {
     processes.some(
       ({ end, leave }) => end !== undefined && leave === undefined && end.at <= at && end.at >= at - MINUTE,
     ),
-  ERR_EXPECTED_TOO_LOW: hasGrown,
   ERR_SINGLETON_FAILED: (history, process, warning) =>
     warning.message.includes('paused') && during(['pause'])(history, process, warning),
   ERR_NAME_CONFLICT: hasListedNamesake,
@@ -107,7 +102,6 @@ const FINDINGS: Readonly<Record<string, Excuse>> = {
     processes.some((other) => message.includes(other.name) && endedInSilence({ timeline }, other, at - 5 * MINUTE)) ||
     (live.every(({ settledAt = at }) => settledAt > process.startedAt) &&
       timeline.causes.some(({ kind, to }) => OUTAGES.includes(kind) && to >= at - 5 * MINUTE)),
-  ERR_EXPECTED_TOO_LOW: hasGrown,
   ERR_NO_BACKUP: ({ map, live }) => live.length <= (map?.setup.backups ?? 0),
   ERR_UNAVAILABLE: ({ map, processes }) =>
     processes.filter(({ end }) => (end?.how ?? 'leave') !== 'leave').length > (map?.setup.backups ?? Infinity),

@@ -47,10 +47,10 @@ function takeTimeoutForConsent(): () => void {
   return () => Object.defineProperty(prototype, 'onTimer', original)
 }
 
-/** Drops `requireQuorum`, so that each side of a partition serves everything. */
+/** Turns `requireQuorum` off, so that each side of a partition serves everything. */
 function ignoreQuorum(node: HearsayNode): void {
   changeRingOptions(node, (options) => ({ ...options, requireQuorum: false }))
-  wrap(node as typeof node & ShardingNode, 'singleton', (start, name, task) => start(name, task))
+  wrap(node as typeof node & ShardingNode, 'singleton', (start, name, task) => start(name, task, { requireQuorum: false }))
 }
 
 /** At least one bug for each checker of the ring, the singleton and the cache. */
