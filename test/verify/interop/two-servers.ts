@@ -1,18 +1,16 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { type Block, blocksOf } from '../../docs/blocks.ts'
+import { guideApplication } from '../../interop/two-servers/application.ts'
 import type { StepResult } from '../../interop/two-servers/site-process.ts'
 import { Project, pack } from '../../release/consumer/npm-project.ts'
 import { networkNamespacePrefix } from '../../support/network-namespace.ts'
 import { installNode, PM2 } from '../../support/peers.ts'
 import { runOnPrivateMachine } from '../../support/private-machine.ts'
-import { builtScript, inProject } from '../../support/project.ts'
+import { builtScript } from '../../support/project.ts'
 import type { Check } from '../check.ts'
 
-const GUIDE = 'docs/how-to/migrate-from-redis.md'
 const PACKAGES = ['express', 'express-session', 'express-rate-limit', 'socket.io', 'socket.io-adapter', 'lmdb']
-const LOGIN = "app.post('/login', (request, response) => response.json((request.session.user = 'asha')))\n"
 
 /** The lines that hearsay must print in each step, on the first and on the second server. It may print no others. */
 const EXPECTED: Readonly<Record<string, readonly [RegExp[], RegExp[]]>> = {
@@ -38,15 +36,13 @@ export const check: Check = {
       const project = new Project(join(root, 'shop'), node, report, signal)
       const tarballs = await pack(['hearsay'], join(root, 'packed'), report, signal)
       await project.install('--ignore-scripts', ...tarballs, ...PACKAGES, PM2)
-      const [{ declarations, code }] = blocksOf(GUIDE, readFileSync(inProject(GUIDE), 'utf8')) as [Block]
-      const adapted = code.replace("'loopback'", "'10.0.0.254'").replace('const server =', `${LOGIN}$&`)
-      project.write('server.mjs', `${declarations}\n${adapted}`)
+      project.write('server.mjs', guideApplication())
 
       const command = [process.execPath, builtScript('test/interop/two-servers/site-process.js'), project.folder, node]
       const { stdout, stderr } = await runOnPrivateMachine({ folders: ['/run'] }, command, { timeoutMs: 280_000 })
       if (stdout === '') return report.expect(false, `it did not finish: ${stderr}`)
       for (const { name, problems, slowestMs, printed } of JSON.parse(stdout) as StepResult[]) {
-        report.figure(`${name}: slowest visit to the healthy server`, Math.round(slowestMs), 'ms')
+        report.figure(`${name}: slowest request to the healthy server`, Math.round(slowestMs), 'ms')
         report.expect(problems.length === 0, `${name}: ${problems.join('\n')}`)
         for (const [i, lines] of printed.entries()) {
           const expected = EXPECTED[name]?.[i] ?? []

@@ -1,0 +1,127 @@
+import { randomInt } from 'node:crypto'
+import { waitUntil } from '../../support/wait-until.ts'
+import type { Server } from './server.ts'
+
+/** What the visitors have seen while an action ran. */
+export interface Observations {
+  readonly problems: readonly string[]
+  /** The slowest request to a server that had to serve. */
+  readonly slowestMs: number
+}
+
+/** What a server must do with the requests that begin and end in one period. */
+interface Period {
+  readonly duty: 'serve' | 'refuse'
+}
+
+const VISIT_EVERY_MS = 200
+const READERS = 8
+
+/** Users who log in, read and log out, and remember what was acknowledged. No server may ever contradict that. */
+export class Visitors {
+  readonly #loggedIn: string[] = []
+  readonly #loggedOut: string[] = []
+  readonly #periods = new Map<Server, Period>()
+  readonly #problems = new Set<string>()
+  #slowestMs = 0
+
+  /** From now on, no request to these servers may fail. */
+  expectService(...servers: Server[]): void {
+    for (const server of servers) this.#periods.set(server, { duty: 'serve' })
+  }
+
+  /** From now on, this server may confirm no write. */
+  expectRefusal(server: Server): void {
+    this.#periods.set(server, { duty: 'refuse' })
+  }
+
+  /** From now on, the requests to these servers may succeed or fail. */
+  expectNothing(...servers: Server[]): void {
+    for (const server of servers) this.#periods.delete(server)
+  }
+
+  /** Records a problem unless the condition holds. */
+  expect(condition: boolean, problem: string): void {
+    if (!condition) this.#problems.add(problem)
+  }
+
+  /** Runs an action while visitors arrive at the servers. They do not wait for each other, so a pause queues some. */
+  async during(servers: readonly Server[], action: () => Promise<unknown>): Promise<Observations> {
+    const visits: Promise<unknown>[] = []
+    const arrive = (): unknown => visits.push(...servers.map((server) => this.#visit(server)))
+    const timer = setInterval(arrive, VISIT_EVERY_MS)
+    await action().catch((error: Error) => this.#problems.add(error.message))
+    clearInterval(timer)
+    await Promise.all(visits)
+    const observations = { problems: [...this.#problems], slowestMs: this.#slowestMs }
+    this.#problems.clear()
+    this.#slowestMs = 0
+    return observations
+  }
+
+  /** Waits until the visitors have logged a few more users out. Call it inside {@link during}. */
+  async untilBusy(): Promise<void> {
+    const count = this.#loggedOut.length + 2
+    await waitUntil('visitors log in and out', () => this.#loggedOut.length >= count, { timeoutMs: 30_000 })
+  }
+
+  /** Expects that a server knows every login and every logout, and confirms a new login. It gets no second try. */
+  async verify(server: Server): Promise<void> {
+    const queue = [...this.#loggedIn, ...this.#loggedOut].values()
+    const fail = (error: Error): void => this.expect(false, `${server.name} does not serve: ${describe(error)}`)
+    const readAll = async (): Promise<void> => {
+      for (const cookie of queue) await this.#read(server, cookie)
+    }
+    await Promise.all([this.#logIn(server), ...Array.from({ length: READERS }, readAll)]).catch(fail)
+  }
+
+  /** Reads the latest writes, which an old copy lacks. A logout takes the oldest session, which an old copy has. */
+  async #visit(server: Server): Promise<unknown> {
+    const cookie = (randomInt(2) === 0 ? this.#loggedIn : this.#loggedOut).at(-1)
+    return Promise.all([
+      this.#judge(
+        server,
+        () => (randomInt(5) < 2 && this.#loggedIn.length > 10 ? this.#logOut(server) : this.#logIn(server)),
+        true,
+      ),
+      cookie && this.#judge(server, () => this.#read(server, cookie), false),
+    ])
+  }
+
+  async #judge(server: Server, request: () => Promise<void>, isWrite: boolean): Promise<void> {
+    const period = this.#periods.get(server)
+    const startedAt = performance.now()
+    const failure = await request().catch(describe)
+    if (period === undefined || period !== this.#periods.get(server)) return
+    if (period.duty === 'refuse')
+      return this.expect(!isWrite || failure !== undefined, `${server.name} has confirmed a write`)
+    this.expect(failure === undefined, `${server.name} has failed: ${failure}`)
+    this.#slowestMs = Math.max(this.#slowestMs, performance.now() - startedAt)
+  }
+
+  async #logIn(server: Server): Promise<void> {
+    this.#loggedIn.push((await server.request('POST', '/login')).cookie)
+  }
+
+  /** A session whose logout fails is in neither list. */
+  async #logOut(server: Server): Promise<void> {
+    const cookie = this.#loggedIn.shift() as string
+    await server.request('POST', '/logout', cookie).catch((error: Error) => {
+      if ((error.cause as NodeJS.ErrnoException | undefined)?.code === 'ECONNREFUSED') this.#loggedIn.unshift(cookie)
+      throw error
+    })
+    this.#loggedOut.push(cookie)
+  }
+
+  async #read(server: Server, cookie: string): Promise<void> {
+    const wasLoggedOut = this.#loggedOut.includes(cookie)
+    const hasUser = (await server.request('GET', '/', cookie)).body.includes('asha')
+    this.expect(hasUser || !this.#loggedIn.includes(cookie), `${server.name} has lost a session`)
+    this.expect(!hasUser || !wasLoggedOut, `${server.name} has undone a logout`)
+  }
+}
+
+/** Leaves out the page around an error of Express, and its stack. */
+function describe({ message, cause }: Error): string {
+  return `${message.replace(/<!DOCTYPE.*<pre>|<br>.*/gs, '')}${cause === undefined ? '' : ` (${String(cause)})`}`
+}
