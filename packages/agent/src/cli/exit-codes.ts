@@ -14,6 +14,21 @@ export const EXIT = {
   interrupted: 130,
 } as const
 
+/** Exit codes of startup errors that are not usage errors. */
+const STARTUP_CODES: Readonly<Record<string, number>> = {
+  ERR_PORT_IN_USE: EXIT.failed,
+  ERR_NO_ADVERTISE: EXIT.failed,
+  ERR_BUSY: EXIT.failed,
+  ERR_DISK_FULL: EXIT.failed,
+  ERR_FOREIGN_CLUSTER: EXIT.refused,
+  ERR_INSECURE_BIND: EXIT.refused,
+}
+
+/** Returns the exit code for an error with which a node has failed to start. */
+export function startupExitCode(code: string): number {
+  return STARTUP_CODES[code] ?? EXIT.usage
+}
+
 /** An expected failure. The CLI prints its message to standard error and exits with `exitCode`. */
 export class CliError extends Error {
   readonly exitCode: number

@@ -3,7 +3,7 @@ import { LogOutput } from '../log/log-output.ts'
 import { guardSignals } from './termination-signals.ts'
 
 const args = process.argv.slice(2)
-guardSignals(args[0] === 'agent') // before the other modules load
+guardSignals(args[0] === 'agent' || args[0] === 'witness') // before the other modules load
 const [{ main }, { exitOnClosedOutput }] = await Promise.all([import('./program.ts'), import('./run-command-line.ts')])
 exitOnClosedOutput()
 await main(args)

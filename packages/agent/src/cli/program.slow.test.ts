@@ -5,13 +5,14 @@ import { PROFILES } from '../../../hearsay/src/membership/swim/options.ts'
 import { VERSION } from '../version.ts'
 
 const GROUPS = {
-  'Run agents:': ['up', 'agent', 'config', 'validate', 'token', 'log-level'],
+  'Run agents:': ['up', 'agent', 'witness', 'config', 'validate', 'token', 'log-level'],
   'Manage the cluster:': [
     'members',
     'bootstrap',
     'join',
     'leave',
     'remove',
+    'take-over',
     'forget-missing',
     'quarantine',
     'tags',

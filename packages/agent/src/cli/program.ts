@@ -17,6 +17,7 @@ const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, CommandLoa
   'Run agents:': {
     up: async () => (await import('./commands/up.ts')).upCommand(),
     agent: async () => (await import('./commands/agent.ts')).agentCommand(),
+    witness: async () => (await import('./commands/witness.ts')).witnessCommand(),
     config: async () => (await import('./commands/config.ts')).configCommand(),
     validate: async () => (await import('./commands/validate.ts')).validateCommand(),
     token: async () => (await import('./commands/token.ts')).tokenCommand(),
@@ -28,6 +29,7 @@ const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, CommandLoa
     join: async () => (await import('./commands/join.ts')).joinCommand(),
     leave: async () => (await import('./commands/leave.ts')).leaveCommand(),
     remove: async () => (await import('./commands/remove.ts')).removeCommand(),
+    'take-over': async () => (await import('./commands/take-over.ts')).takeOverCommand(),
     'forget-missing': async () => (await import('./commands/forget-missing.ts')).forgetMissingCommand(),
     quarantine: async () => (await import('./commands/quarantine.ts')).quarantineCommand(),
     tags: async () => (await import('./commands/tags.ts')).tagsCommand(),

@@ -9,7 +9,7 @@ import type { Visit, VisitFlags } from './visitor.ts'
 /** The commands that are about the cluster, and so need no agent of their own host. */
 const COMMANDS = [
   ['members', 'doctor', 'diff-views', 'ping', 'reach', 'monitor', 'ui'],
-  ['why', 'remove', 'forget-missing', 'bootstrap'],
+  ['why', 'remove', 'take-over', 'forget-missing', 'bootstrap'],
   ['topics', 'subscribe', 'publish', 'stores', 'store', 'ring'],
 ].flat()
 /** The subcommands of `store` that are about one agent's replica. */
@@ -36,8 +36,9 @@ export function allowVisit(parent: Command): Command {
     }
     command.hook('preAction', async () => {
       const flags: VisitFlags = Object.fromEntries(Object.entries(command.opts()).filter(([name]) => name in FLAGS))
-      if (!(await wantsVisit(flags, command.opts()['http']))) return
-      visit = await (await import('./visitor.ts')).startVisit(flags)
+      const isLocal = command.name() === 'take-over' // it is for an application, and never calls an agent
+      if (!isLocal && !(await wantsVisit(flags, command.opts()['http']))) return
+      visit = await (await import('./visitor.ts')).startVisit(flags, isLocal)
       command.setOptionValue('visitor', visit.agent)
     })
   }

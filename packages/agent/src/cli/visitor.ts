@@ -1,15 +1,18 @@
 import { randomBytes } from 'node:crypto'
-import { HearsayError, type NodeOptions, PROFILES } from 'hearsay'
+import { HearsayError, type HearsayNode, type NodeOptions, PROFILES } from 'hearsay'
 import { escapeForTerminal, formatHostPort, isVisitor, parseAddress, VISITOR_PREFIX } from 'hearsay-common'
 import { readNodeSettings } from 'hearsay-common/settings'
 import { CHOICES, DEFAULTS, readKeyring } from 'hearsay/unstable/admin'
 import { keyringPath } from '../default-keyring.ts'
 import { type Agent, type AgentOptions, ConfigError, createAgent, loadConfig } from '../index.ts'
+import { bindHostFor, DEFAULT_GOSSIP_PORT } from './bind-host.ts'
 import { CliError, EXIT } from './exit-codes.ts'
 import { onTerminationSignals } from './termination-signals.ts'
 
 const JOIN_TIMEOUT_MS = 10_000
-const LOOPBACK_SEED = /^(?:127\.[\d.]+|localhost)(?::\d+)?$/
+const SEARCH_TIMEOUT_MS = 2000
+/** How long an urgent command waits for further members after the first one. */
+const SETTLE_MS = 2000
 /** The application's settings that name its own process, files or vote. */
 const PRIVATE_SETTINGS = ['tags', 'partition', 'snapshot', 'rejoin', 'strictRevocations']
 
@@ -23,9 +26,15 @@ export interface Visit {
   end(): Promise<void>
 }
 
-/** Starts an agent without files, DNS or a vote, and resolves when it has joined. @throws {CliError} */
-export async function startVisit(flags: VisitFlags): Promise<Visit> {
-  const agent = await visitorOptions(flags)
+/**
+ * Starts an agent without files, DNS or a vote, and resolves when it has joined.
+ *
+ * @param isLocal - Whether the application on this machine is a seed too, unless `--join` is given.
+ * @throws {CliError}
+ */
+export async function startVisit(flags: VisitFlags, isLocal = false): Promise<Visit> {
+  const options = visitorOptions(flags, isLocal && !('join' in flags))
+  const agent = await options
     .then(createAgent)
     .catch((cause: unknown) => {
       if (!(cause instanceof HearsayError || cause instanceof ConfigError)) throw cause
@@ -34,7 +43,7 @@ export async function startVisit(flags: VisitFlags): Promise<Visit> {
       throw new CliError(EXIT.usage, lacksKey ? advice : cause.message, { cause })
     })
   const { node } = agent
-  await join(agent)
+  await join(agent, [(await options).join ?? []].flat(), isLocal)
   let isDeserted = false
   // A restarting cluster must not take the visitor for its last running member.
   const closeIfDeserted = (): void => {
@@ -56,11 +65,14 @@ export async function startVisit(flags: VisitFlags): Promise<Visit> {
   return { agent, end }
 }
 
-async function join(agent: Agent): Promise<void> {
+async function join(agent: Agent, seeds: readonly string[], isUrgent: boolean): Promise<void> {
   const { node } = agent
   const failed = new AbortController()
   const isNameTaken = (): boolean => node.findings().some(({ code }) => code === 'ERR_NAME_CONFLICT')
-  void node.seedsTried.then(() => node.members().length === 0 && failed.abort())
+  const search = Promise.all(seeds.map((seed) => searchPorts(node, seed)))
+  void Promise.all([node.seedsTried, search]).then(() => node.members().length === 0 && failed.abort())
+  // A cluster that needs a take-over may never be ready.
+  if (isUrgent) void firstMember(node).then(() => setTimeout(() => failed.abort(), SETTLE_MS).unref())
   // A cluster that is not ready itself is worth inspecting too.
   await node.ready({ timeoutMs: JOIN_TIMEOUT_MS, signal: failed.signal }).catch(() => {})
   if (node.members().length > 0 && !isNameTaken()) return
@@ -72,7 +84,22 @@ async function join(agent: Agent): Promise<void> {
   throw new CliError(EXIT.unreachable, `${problem}; ${advice}`)
 }
 
-async function visitorOptions(flags: VisitFlags): Promise<AgentOptions> {
+function firstMember(node: HearsayNode): Promise<unknown> {
+  return new Promise((resolve) => (node.members().length > 0 ? resolve(undefined) : node.once('join', resolve)))
+}
+
+/** Tries the further ports of a seed, as the application does, because a reload can leave the first one free. */
+async function searchPorts(node: HearsayNode, seed: string): Promise<void> {
+  const count = Number(process.env['HEARSAY_PORT_COUNT'])
+  if (!(count > 1) || !/^(?:[\w.-]+|\[.+])(?::\d+)?$/.test(seed)) return
+  const { host, port } = parseAddress(seed, DEFAULT_GOSSIP_PORT)
+  for (let next = port + 1; next < Math.min(port + count, 65_536); next++) {
+    if (node.isClosed || node.members().length > 0) return
+    await node.join([formatHostPort(host, next)], { timeoutMs: SEARCH_TIMEOUT_MS }).catch(() => {})
+  }
+}
+
+async function visitorOptions(flags: VisitFlags, isLocal: boolean): Promise<AgentOptions> {
   const settings = new Map((await loadConfig({ flags, environment: process.env })).settings)
   for (const name of [...PRIVATE_SETTINGS, ...('keyFile' in flags ? ['key', 'keyring'] : [])]) settings.delete(name)
   const all = readNodeSettings(settings, { ...DEFAULTS, ...CHOICES, profiles: PROFILES }) as NodeOptions
@@ -83,22 +110,28 @@ async function visitorOptions(flags: VisitFlags): Promise<AgentOptions> {
       EXIT.usage,
       `in strict mode, this command needs its own identity: issue one for a name such as ${VISITOR_PREFIX}ops, and set HEARSAY_NAME`,
     )
-  const seeds = [options.join ?? []].flat()
+  const seeds = [...new Set([isLocal ? await localSeed() : [], options.join ?? []].flat())]
   const addressOf = (setting: 'bind' | 'advertise'): string | undefined => {
     const address = options[setting] // the application has the port of a variable
     return address === undefined || setting in flags ? address : formatHostPort(parseAddress(address, 0).host, 0)
   }
-  const anyHost = seeds.every((seed) => seed.startsWith('[')) ? '[::]' : '0.0.0.0'
-  const ownHost = seeds.every((seed) => seed.startsWith('[::1]')) ? '[::1]' : anyHost
   const rotatedKeys = keyring === undefined ? [] : readKeyring(keyring).keys
   return {
     ...options,
+    join: seeds,
     name: isVisitor(name) ? name : VISITOR_PREFIX + randomBytes(4).toString('hex'),
-    bind: addressOf('bind') ?? `${seeds.every((seed) => LOOPBACK_SEED.test(seed)) ? '127.0.0.1' : ownHost}:0`,
+    bind: addressOf('bind') ?? `${bindHostFor(seeds)}:0`,
     advertise: addressOf('advertise'),
     key: rotatedKeys.length > 0 ? rotatedKeys : options.key,
     insecureGossip: settings.get('insecureGossip')?.value === true,
     serf: { ...options.serf, leavePropagateMs: 1 },
     http: '127.0.0.1:0',
   }
+}
+
+/** Returns the address of the application on this machine. Its own `join` may name only the machines that are down. */
+async function localSeed(): Promise<string> {
+  const { settings } = await loadConfig({ flags: {}, environment: process.env })
+  const { host, port } = parseAddress(String(settings.get('bind')?.value ?? '127.0.0.1'), DEFAULT_GOSSIP_PORT)
+  return formatHostPort({ '0.0.0.0': '127.0.0.1', '::': '::1' }[host] ?? host, port)
 }

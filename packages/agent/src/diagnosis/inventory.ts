@@ -114,13 +114,14 @@ export async function takeInventory(node: HearsayNode): Promise<{ members: Membe
   }
 }
 
-async function askMembers<T>(
+/** Calls a method on the live members, or on the first `max` of them, and validates their JSON responses. */
+export async function askMembers<T>(
   node: HearsayNode,
   method: string,
   payload: string,
   schema: v.GenericSchema<unknown, T>,
-  max = Infinity,
-) {
+  max: number = Infinity,
+): Promise<{ answers: [member: string, answer: T][]; silent: string[] }> {
   const live = node.members().filter(({ instance, status }) => instance && (status === 'alive' || status === 'suspect'))
   const answers: [member: string, answer: T][] = []
   const silent: string[] = []

@@ -15,7 +15,7 @@ import {
   logOptions,
   openLog,
 } from '../../index.ts'
-import { CliError, EXIT } from '../exit-codes.ts'
+import { CliError, EXIT, startupExitCode } from '../exit-codes.ts'
 import { hasLostData, maxLeaveMs } from '../leave-outcome.ts'
 import { isHostStopping, notifyServiceManager } from '../service-manager.ts'
 import { STOP_SIGNALS } from '../termination-signals.ts'
@@ -94,19 +94,9 @@ async function startAgent(options: AgentOptions): Promise<Agent> {
   try {
     return await createAgent(options)
   } catch (error) {
-    if (error instanceof HearsayError) throw new CliError(EXIT_CODES[error.code] ?? EXIT.usage, error.message)
+    if (error instanceof HearsayError) throw new CliError(startupExitCode(error.code), error.message)
     throw error
   }
-}
-
-/** Exit codes of startup errors that are not usage errors. */
-const EXIT_CODES: Readonly<Record<string, number>> = {
-  ERR_PORT_IN_USE: EXIT.failed,
-  ERR_NO_ADVERTISE: EXIT.failed,
-  ERR_BUSY: EXIT.failed,
-  ERR_DISK_FULL: EXIT.failed,
-  ERR_FOREIGN_CLUSTER: EXIT.refused,
-  ERR_INSECURE_BIND: EXIT.refused,
 }
 
 /** Stops the agent when the IPC channel to its parent process, such as `hearsay up`, closes. */

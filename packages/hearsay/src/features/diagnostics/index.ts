@@ -38,7 +38,9 @@ export function diagnostics(): Plugin<DiagnosticsApi> {
       // Not during setup, because that would install rpc early, and change the order of the leave hooks.
       context.hook('start', () => {
         context.use(rpc()).handle(REPORT, (payload) => respondWithReport(context, history, payload))
-        context.use(rpc()).handle(VISITOR_METHODS.node, (_payload, { from }) => describeNode(context, from))
+        context
+          .use(rpc())
+          .handle(VISITOR_METHODS.node, (part, { from }) => describeNode(context, part, from), { codec: 'text' })
         context
           .use(rpc())
           .handle(VISITOR_METHODS.recover, (action, { from }) => recover(context, voting, action, from), {

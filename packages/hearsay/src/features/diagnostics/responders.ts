@@ -4,6 +4,7 @@ import type { PluginContext } from '../../node/plugin.ts'
 import { VERSION } from '../../node/version.ts'
 import { log } from '../../plugin-api/context.ts'
 import type { Partition } from '../partition/index.ts'
+import type { Voting } from '../quorum/index.ts'
 import type { QueryEngine } from '../serf/index.ts'
 import type { MemberHistoryLog } from './member-history-log.ts'
 import { groupOf, viewDigest } from './view-digest.ts'
@@ -64,8 +65,15 @@ export function viewRequest(groups: readonly number[], after: string): Uint8Arra
   return request
 }
 
-/** Tells a visitor this node's findings, and the members that have failed or left. */
-export function describeNode({ node }: PluginContext, caller: string): string {
+/**
+ * Tells a visitor this node's findings, and the members that have failed or left. Any member can ask for the part
+ * `quorum` instead, which is this node's view of the voters.
+ */
+export function describeNode({ node }: PluginContext, part: string, caller: string): string {
+  if (part === 'quorum') {
+    const voting = votingOf(node)
+    return JSON.stringify({ quorum: voting && { ...voting.status(), mayTakeOver: voting.mayTakeOver } })
+  }
   if (!isVisitor(caller)) throw new HearsayError('ERR_UNSUPPORTED', 'a node describes itself only to visitors')
   const gone = ['failed', 'left'].flatMap((wanted) => node.members().filter(({ status }) => status === wanted))
   const findings = node.findings().map((finding) =>
@@ -76,22 +84,32 @@ export function describeNode({ node }: PluginContext, caller: string): string {
 }
 
 /**
- * Runs `hearsay bootstrap` or `hearsay forget-missing` on this node at the request of a visitor (a node that joins
- * briefly to run a command). Returns the result as JSON.
+ * Runs `hearsay bootstrap`, `hearsay take-over` or `hearsay forget-missing` on this node at the request of a visitor (a
+ * node that joins briefly to run a command). Returns the result as JSON.
  */
-export function recover(
+export async function recover(
   context: PluginContext,
   partition: Partition | undefined,
   action: string,
   caller: string,
-): string {
+): Promise<string> {
   if (!isVisitor(caller)) throw new HearsayError('ERR_UNSUPPORTED', 'a node takes this request only from visitors')
   if (action === 'bootstrap') return JSON.stringify({ started: context.node.bootstrap() })
+  const voting = votingOf(context.node)
+  if (action === 'take-over' && voting !== undefined) {
+    log(context, { visitor: caller }, 'a visitor has declared the missing machines dead')
+    return JSON.stringify(await voting.takeOver())
+  }
   if (action !== 'forget-missing' || partition === undefined) return '{}'
   const forgotten = partition.view.missing.slice(0, MAX_DESCRIBED)
   log(context, { visitor: caller, forgotten }, 'a visitor has declared the missing voters gone')
   partition.forgetMissing()
   return JSON.stringify({ forgotten })
+}
+
+/** `context.use()` would add the quorum to every node, and to every bundle. */
+function votingOf(node: BaseNode): Voting | undefined {
+  return (node as { readonly quorum?: Voting }).quorum
 }
 
 function buildSurvey(

@@ -1,0 +1,57 @@
+import type { HearsayNode } from 'hearsay'
+import { MAX_DESCRIBED, VISITOR_METHODS } from 'hearsay-common'
+import type { QuorumStatus, QuorumVoter } from 'hearsay/plugins'
+import * as v from 'valibot'
+import { askMembers } from './inventory.ts'
+
+/** One member's view of the voters. */
+export interface QuorumReport extends QuorumStatus {
+  readonly member: string
+  /** Whether the member keeps keys or runs a singleton. */
+  readonly mayTakeOver: boolean
+}
+
+/** What the members report about the voters. Members without the quorum plugin are left out. */
+export interface QuorumSurvey {
+  /** The most telling report comes first: see {@link rank}. */
+  readonly reports: readonly QuorumReport[]
+  readonly silent: readonly string[]
+}
+
+const text = v.pipe(v.string(), v.maxLength(256))
+
+/** The voters in a member's response. */
+export const voterList: v.GenericSchema<unknown, readonly QuorumVoter[]> = v.pipe(
+  v.array(
+    v.object({
+      name: text,
+      host: text,
+      isLive: v.boolean(),
+      isWitness: v.boolean(),
+      breaksTies: v.boolean(),
+      isCritical: v.boolean(),
+    }),
+  ),
+  v.maxLength(MAX_DESCRIBED),
+)
+
+const response = v.object({
+  quorum: v.optional(v.object({ hasQuorum: v.boolean(), mayTakeOver: v.boolean(), voters: voterList })),
+})
+
+/** Asks the live members, or the first `max` of them, for their view of the voters. */
+export async function surveyQuorum(node: HearsayNode, max?: number): Promise<QuorumSurvey> {
+  const { answers, silent } = await askMembers(node, VISITOR_METHODS.node, 'quorum', response, max)
+  const reports = answers.flatMap(([member, { quorum }]) => (quorum === undefined ? [] : { member, ...quorum }))
+  return { reports: reports.sort((a, b) => rank(b) - rank(a) || (a.member < b.member ? -1 : 1)), silent }
+}
+
+/** Returns a voter's name and address, for a message. */
+export function nameVoter({ name, host }: QuorumVoter): string {
+  return `${name} (${host})`
+}
+
+/** A member that keeps keys follows the voters most closely. One that has only just started knows none. */
+function rank({ voters, mayTakeOver, hasQuorum }: QuorumReport): number {
+  return 4 * Number(voters.length > 0) + 2 * Number(mayTakeOver) + Number(hasQuorum)
+}
