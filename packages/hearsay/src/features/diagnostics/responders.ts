@@ -109,7 +109,7 @@ export async function recover(
 
 /** `context.use()` would add the quorum to every node, and to every bundle. */
 function votingOf(node: BaseNode): Voting | undefined {
-  return (node as { readonly quorum?: Voting }).quorum
+  return 'quorum' in node ? (node.quorum as Voting) : undefined
 }
 
 function buildSurvey(
