@@ -86,7 +86,11 @@ export class Partition {
     const update = (): void => this.#guard.setMayBootstrap(!this.#mayHaveRival)
     const watchFormer = (): void => {
       update()
-      for (const voter of former.silent()) former.check(voter).catch(() => {}) // it stays silent
+      const silent = former.silent()
+      // Without stored votes, only a majority of the guard shows that no node's snapshot has voters that run elsewhere.
+      const awaited = silent.length > 0 ? silent.map(([name]) => name) : ['the voters in its snapshot']
+      this.#voting.awaitFormerVoters(former.areRestored && context.settings.dataDir === undefined ? awaited : [])
+      for (const voter of silent) former.check(voter).catch(() => {}) // it stays silent
       if (former.areRestored) host.schedule(options.periodMs, watchFormer)
     }
     void context.joined.then(watchFormer)

@@ -82,7 +82,7 @@ describe('a node that is ready', () => {
     await net.until(() => runners().length === 1, 10_000, 100)
   })
 
-  it('stays ready in a minority, where a new node is not', async () => {
+  it('stays ready in a minority, unless it waits for handles that need a quorum', async () => {
     const { net, grow, start, appOf } = votingCluster({ expected: 5 })
     const [a, ...others] = (await grow(5)) as Three
     await net.advance(1000)
@@ -92,7 +92,7 @@ describe('a node that is ready', () => {
     net.partition([late], others)
     await net.advance(30_000)
     expect([a, late].map((node) => appOf(node).bareProbes.ready().status)).toEqual([200, 503])
-    expect(appOf(a).probes.ready().status).toBe(200)
+    expect([appOf(a).probes.ready().status, appOf(a).probes.live().status]).toEqual([503, 200])
   })
 
   it('can serve requests if the first nodes start within seconds of each other', async () => {
@@ -322,7 +322,7 @@ describe('nodes that restart with snapshots', () => {
 
   // regression: two-majorities
   it('form no majority while their former voters may have one', async () => {
-    const { net, seeds, others, runners, overlapMs, untilReady } = await loseSeeds()
+    const { net, seeds, others, runners, overlapMs, appOf } = await loseSeeds()
     const heal = net.partition(seeds, others)
     for (let restarts = 0; restarts < 2; restarts++) {
       for (const node of restarts === 0 ? seeds : net.nodes.filter((each) => !others.includes(each)))
@@ -335,7 +335,8 @@ describe('nodes that restart with snapshots', () => {
       message: expect.stringMatching(/n3, n4|n4, n3/),
       advice: expect.stringContaining('forgetMissing()'),
     })
-    await untilReady() // or an orchestrator would never start the others
+    // Otherwise an orchestrator would never start the others.
+    await net.until(() => net.nodes.every((node) => appOf(node).bareProbes.ready().ok), 60_000, 50)
     heal()
     await net.until(() => net.nodes.every(({ partition }) => partition?.view.members === 5), 90_000, 100)
   })
@@ -371,7 +372,10 @@ describe('nodes that restart with snapshots', () => {
     await net.advance(25_000)
     for (const node of nodes) net.cutPower(node)
     for (const node of nodes.slice(1)) await net.restart(node)
-    await net.until(() => runners().length === 1, 60_000, 100)
+    await net.until(() => net.nodes.every(({ partition }) => partition?.view.quorumStatus === 'majority'), 60_000, 100)
+    expect(runners()).toEqual([]) // the missing machine is a seed, and may know the cluster
+    net.nodes[0]?.bootstrap()
+    await net.until(() => runners().length === 1, 10_000, 100)
   })
 })
 

@@ -57,6 +57,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
   #failure: Problem | undefined
   #cancelCutOff: (() => void) | undefined
   #lastRoster = 0
+  #formerVoters: readonly string[] = []
   #isCheckingLocks = false
 
   constructor(context: Context) {
@@ -218,6 +219,13 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     this.#isWitness = true
   }
 
+  /** Keeps this node from founding a cluster while these members of its former cluster have not answered. */
+  awaitFormerVoters(names: readonly string[]): void {
+    if (names.join() === this.#formerVoters.join()) return
+    this.#formerVoters = names
+    this.#update()
+  }
+
   /** Treats a member as if it were behind a partition, or stops doing so. */
   setReachable(...args: Parameters<QuorumLayer['setReachable']>): void {
     this.#context.run(() => this.#layer.setReachable(...args))
@@ -285,6 +293,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     return [
       ...membership.seeding.unanswered(this.#machine.storage !== STORAGES.memory),
       ...incompatible,
+      ...this.#formerVoters,
       ...unknown.filter(isDecisive).map(({ name }) => name),
     ]
   }
