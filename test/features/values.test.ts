@@ -161,7 +161,12 @@ it('keeps the later of two states, although its owner cannot decode it', async (
   const open = (i: number, codec: unknown) => {
     const state = new Map<string, unknown>()
     const handle = (key: string, value: unknown): unknown => (value ? state.set(key, value) : state).get(key)
-    return (nodes[i] as (typeof nodes)[0]).ring('r', { codec: { state: codec as 'json' }, state, handle, requireQuorum: false })
+    return (nodes[i] as (typeof nodes)[0]).ring('r', {
+      codec: { state: codec as 'json' },
+      state,
+      handle,
+      requireQuorum: false,
+    })
   }
   const keys = 'abcdefgh'.split('')
   const requestAll = (via: ReturnType<typeof open>, value?: unknown) =>

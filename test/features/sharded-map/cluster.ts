@@ -33,6 +33,9 @@ export interface MapCluster {
 /** Enough keys for every pair of five members to hold some. */
 export const KEYS: string[] = Array.from({ length: 200 }, (_, i) => `key-${i}`)
 
+/** The options of a map that serves on both sides of a partition. */
+export const AVAILABLE: ShardedMapOptions = { requireQuorum: false }
+
 /** Starts a cluster, and waits until its map is ready. */
 export async function start(
   size: number,
@@ -44,11 +47,9 @@ export async function start(
   const members: Member[] = []
   const add: MapCluster['add'] = async (own = options, more = {}) => {
     const join = members.filter(({ node }) => !node.isClosed).map(({ node }) => node.address)
-    const quorum = options.requireQuorum === true && { partition: { expected: size } }
     const node = await net.createNode({
       name: `n${members.length}`,
       join,
-      ...quorum,
       ...more,
       plugins: [shardedMap(), ...plugins] as Plugins,
     })

@@ -40,7 +40,8 @@ it('opens a map again with equal options, and not with others', async () => {
 
 it('keeps a logout through Fastify, if the session is on a server that is still stopped', async () => {
   const net = virtualNetwork({ plugins: [shardedMap()] })
-  const open = (node: (typeof net.nodes)[number]) => new SessionStore(node.shardedMap('sessions', { requireQuorum: false }))
+  const open = (node: (typeof net.nodes)[number]) =>
+    new SessionStore(node.shardedMap('sessions', { requireQuorum: false }))
   const away = await net.createNode({ name: 'away', join: ['away', 'running'], dataDir: '/data' })
   await net.settle(open(away).set('old id', { user: 'asha' }))
   await net.settle(away.leave())

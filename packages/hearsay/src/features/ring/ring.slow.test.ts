@@ -80,8 +80,7 @@ describe('ring: owners', () => {
 
   it('with requireQuorum, serves no key in a minority', async () => {
     const cluster = new CounterRing()
-    for (const name of ['a', 'b', 'c'])
-      await cluster.start(name)
+    for (const name of ['a', 'b', 'c']) await cluster.start(name)
     const [a, b, c] = cluster.all as [(typeof cluster.all)[0], (typeof cluster.all)[0], (typeof cluster.all)[0]]
     await cluster.net.until(() => a.ring.members().length === 3)
     const key = keyOwnedBy(a, 'c')

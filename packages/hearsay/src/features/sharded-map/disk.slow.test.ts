@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { KEYS, type Member, start } from '../../../../../test/features/sharded-map/cluster.ts'
+import { AVAILABLE, KEYS, type Member, start } from '../../../../../test/features/sharded-map/cluster.ts'
 import { slowStorage } from '../../../../../test/features/sharded-map/disks.ts'
 import { statsOf } from '../../../../../test/features/sharded-map/scale-downs.ts'
 import { bySize } from '../../../../../test/support/size.ts'
@@ -16,9 +16,11 @@ class Servers {
   readonly net
   losses = 0
   readonly #options: VirtualNodeOptions
+  readonly #mapOptions: ShardedMapOptions
   readonly #members = new Map<number, Member>()
 
-  constructor(size: number | 'one host', seed = 1) {
+  constructor(size: number | 'one host', seed = 1, mapOptions: ShardedMapOptions = {}) {
+    this.#mapOptions = mapOptions
     this.net = virtualNetwork({ seed, latency: 0.5, plugins: [shardedMap()] })
     this.#options =
       size === 'one host' ? { disk: new MemoryDisk() } : { join: Array.from({ length: size }, (_, i) => `n${i}`) }
@@ -37,7 +39,7 @@ class Servers {
     const old = this.#members.get(index)?.node
     const options = { name: `n${index}`, dataDir: '/data', ...this.#options, ...own }
     const node = await (old ? this.net.restart(old, options) : this.net.createNode(options))
-    const member = { node, map: node.shardedMap('m', mapOptions), warnings: [] as string[] }
+    const member = { node, map: node.shardedMap('m', { ...this.#mapOptions, ...mapOptions }), warnings: [] as string[] }
     node.on('warning', ({ code }) => member.warnings.push(code))
     member.map.on('loss', () => this.losses++)
     this.#members.set(index, member)
@@ -78,6 +80,13 @@ class Servers {
 async function filled(size: number | 'one host', count = size === 'one host' ? 1 : size, seed = 1): Promise<Servers> {
   const servers = new Servers(size, seed)
   await servers.write(await servers.start([...Array(count).keys()]))
+  return servers
+}
+
+/** Like {@link filled}, with a map that needs no quorum. */
+async function available(size: number): Promise<Servers> {
+  const servers = new Servers(size, 1, AVAILABLE)
+  await servers.write(await servers.start([...Array(size).keys()]))
   return servers
 }
 
@@ -265,19 +274,12 @@ describe('a map with a data directory', () => {
     }
     expect(await servers.keys(await servers.start([1]))).toEqual([])
   })
-
-  it('does not store a map with requireQuorum', async () => {
-    const servers = new Servers('one host')
-    const { map } = await servers.launch(0, { partition: { expected: 1 } }, { requireQuorum: true })
-    await servers.net.settle(map.ready().then(() => map.set('key', 1)))
-    expect(await servers.disk(0).mount().files.list('/data/maps')).toEqual([])
-  })
 })
 
 describe('servers that run while others are down', () => {
   it('do not get back the keys that they have cleared', async () => {
     for (const isTogether of [true, false]) {
-      const servers = await filled(2)
+      const servers = await available(2)
       await servers.stop([0, 1])
       await servers.net.settle((await servers.start([0])).map.clear())
       await servers.stop([0])
@@ -287,7 +289,7 @@ describe('servers that run while others are down', () => {
   })
 
   it.for([true, false])('clear only one Keyv namespace (evict: %s)', async (evict) => {
-    const servers = new Servers(2)
+    const servers = new Servers(2, 1, AVAILABLE)
     const open = ({ map }: Member, namespace: string) => Object.assign(new KeyvStore(map, { evict }), { namespace })
     const first = await servers.start([0, 1])
     for (const name of ['x', 'y'])
@@ -301,7 +303,7 @@ describe('servers that run while others are down', () => {
   })
 
   it('say which keys are away, get them back after a year, and remember the deletions until then', async () => {
-    const servers = await filled(3)
+    const servers = await available(3)
     const { net } = servers
     servers.kill([0, 1, 2])
     const alone = await servers.start([0])
@@ -322,7 +324,7 @@ describe('servers that run while others are down', () => {
   })
 
   it('fail to clear the map until an operator gives the missing keys up', async () => {
-    const servers = await filled(3)
+    const servers = await available(3)
     const { map, node } = servers.at(0)
     servers.kill([1, 2])
     expect(await servers.codeOf(map.clear({ timeoutMs: 40_000 }))).toBe('ERR_UNAVAILABLE')
@@ -333,7 +335,7 @@ describe('servers that run while others are down', () => {
   })
 
   it('serve the other keys while some wait for silent disks, and make no later worker wait again', async () => {
-    const servers = await filled(5)
+    const servers = await available(5)
     const { map } = servers.at(0)
     for (const index of [3, 4]) servers.net.cutPower(servers.at(index).node)
     await servers.net.advance(10_000)
@@ -352,7 +354,7 @@ describe('servers that run while others are down', () => {
     ['silent', 'cutPower'],
     ['refusing', 'crash'],
   ] as const)('wait 30 seconds in all for a %s host after a stop of all', async ([, end]) => {
-    const servers = await filled(2)
+    const servers = await available(2)
     for (const index of [0, 1]) servers.net[end](servers.at(index).node)
     const startedAt = servers.net.now
     expect(await servers.keys(await servers.start([0]))).toEqual(KEYS)
@@ -360,7 +362,7 @@ describe('servers that run while others are down', () => {
   })
 
   it('wait no longer for a missing host because another process starts meanwhile', async () => {
-    const servers = await filled(3)
+    const servers = await available(3)
     for (const index of [0, 1, 2]) servers.net.cutPower(servers.at(index).node)
     const startedAt = servers.net.now
     await servers.launch(0)
@@ -370,7 +372,7 @@ describe('servers that run while others are down', () => {
   })
 
   it('wait in full for a host that goes silent long after a slow start', async () => {
-    const servers = await filled(2)
+    const servers = await available(2)
     const { net } = servers
     servers.kill([0])
     await net.settle(servers.at(1).map.set('new', 1))
@@ -378,7 +380,7 @@ describe('servers that run while others are down', () => {
     const node = await net.restart(servers.at(0).node)
     await net.advance(120_000)
     net.block(servers.at(1).node, 15_000)
-    expect(await net.settle(node.shardedMap('m').get('new'))).toBe(1)
+    expect(await net.settle(node.shardedMap('m', AVAILABLE).get('new'))).toBe(1)
   })
 
   // regression: workers-mistake-each-others-search-for-a-stranger
@@ -395,11 +397,25 @@ describe('servers that run while others are down', () => {
   })
 
   it('report a loss when the others return with empty disks', async () => {
-    const servers = await filled(3)
+    const servers = await available(3)
     servers.kill([1, 2])
     for (const index of [1, 2]) await servers.launch(index, { disk: new MemoryDisk() })
     await servers.net.until(() => servers.losses === 3)
     await servers.net.settle(servers.at(0).map.ready())
+    expect(codesOf(servers.at(0))).toEqual([])
+  })
+
+  it('wait for an operator when the other voters return with empty disks, and then report the loss', async () => {
+    const servers = await filled(3)
+    const { net } = servers
+    const { node, map } = servers.at(0)
+    servers.kill([1, 2])
+    for (const index of [1, 2]) await servers.launch(index, { disk: new MemoryDisk() })
+    await net.advance(90_000)
+    expect([await servers.codeOf(map.get('key-0')), servers.losses]).toEqual(['ERR_EMPTY_RING', 0])
+    await net.settle(node.quorum.takeOver())
+    await net.until(() => servers.losses === 3)
+    await net.settle(map.ready())
     expect(codesOf(servers.at(0))).toEqual([])
   })
 })
@@ -476,7 +492,7 @@ describe('a disk', () => {
   })
 
   it('that takes long to open keeps a server with an empty disk from serving the map empty', async () => {
-    const servers = await filled(2)
+    const servers = await available(2)
     servers.kill([0, 1])
     const { map } = await servers.launch(0, { disk: new MemoryDisk() })
     let delayMs = 40_000
@@ -508,7 +524,7 @@ describe('a disk', () => {
   })
 
   it('that was full starts with a warning if the host that took its keys stays down', async () => {
-    const servers = await filled(2)
+    const servers = await available(2)
     const repair = servers.disk(1).fill()
     await servers.net.settle(servers.at(0).map.set('new', 'x'.repeat(1000)))
     servers.kill([0, 1])
@@ -517,7 +533,7 @@ describe('a disk', () => {
   })
 
   it('that is full lets its workers go on without a host that has taken their keys and crashed', async () => {
-    const servers = new Servers(3)
+    const servers = new Servers(3, 1, AVAILABLE)
     const { net } = servers
     const disk = new MemoryDisk()
     await servers.launch(0)
@@ -668,7 +684,7 @@ describe('a disk', () => {
 })
 
 it('remembers deletions for a partition, however many have expired since a crash', async () => {
-  const { net, members, all } = await start(5, { maxBytes: 400 * 1024 })
+  const { net, members, all } = await start(5, { ...AVAILABLE, maxBytes: 400 * 1024 })
   const [a, b, c, d, crashed] = members
   net.crash(crashed.node)
   await net.advance(20_000)

@@ -1,6 +1,6 @@
 import { ByteWriter } from 'hearsay-common'
 import { afterEach, describe, expect, it, vi } from 'vitest'
-import { KEYS, type Member, start } from '../../../../../test/features/sharded-map/cluster.ts'
+import { AVAILABLE, KEYS, type Member, start } from '../../../../../test/features/sharded-map/cluster.ts'
 import { useOneHost } from '../../../../../test/support/one-host.ts'
 import { SessionStore } from '../../adapters/express-session/index.ts'
 import { candidate } from '../../core/placement.ts'
@@ -151,7 +151,7 @@ describe('a sharded map with requireQuorum', () => {
   })
 })
 
-describe.each([{}, QUORUM])('a sharded map with %o', (options) => {
+describe.each([AVAILABLE, QUORUM])('a sharded map with %o', (options) => {
   // regression: member-without-tcp-blocks-the-map-forever
   it('goes on without a member that has lost TCP, and takes it back', async () => {
     const { net, members, all } = await start(3, options)
@@ -226,8 +226,8 @@ describe('a sharded map', () => {
   })
 
   it.each([1, 2, 3])('neither undoes a logout nor misses a login while a partition heals, seed %i', async (seed) => {
-    const { net, members, add, all } = await start(3, {}, seed, { latency: 5 })
-    const client = await add({ weight: 0 })
+    const { net, members, add, all } = await start(3, AVAILABLE, seed, { latency: 5 })
+    const client = await add({ ...AVAILABLE, weight: 0 })
     const store = new SessionStore(client.map)
     const session = { user: 'asha' }
     await all((key) => store.set(`old-${key}`, session))
@@ -336,7 +336,7 @@ describe('a sharded map', () => {
 
   // regression: empty-map-stays-full-for-an-hour
   it('has room again after clear(), although deletions leave tombstones', async () => {
-    const { net, members, all } = await start(1, { maxBytes: 20_000 })
+    const { net, members, all } = await start(1, { ...AVAILABLE, maxBytes: 20_000 })
     const [{ map }] = members
     const fill = (prefix: string): Promise<unknown[]> => all((key) => map.set(prefix + key, 1).catch(codeOfError))
     const before = await fill('old')
@@ -346,7 +346,7 @@ describe('a sharded map', () => {
   })
 
   it('keeps tombstones for as long as members are cut off, with one timer for all of them', async () => {
-    const { net, members } = await start(3)
+    const { net, members } = await start(3, AVAILABLE)
     const [a, b, c] = members
     const schedule = vi.spyOn(VirtualHost.prototype, 'schedule')
     const keepTombstones = vi.spyOn(Replication.prototype, 'keepTombstones')
@@ -468,7 +468,7 @@ describe('a sharded map', () => {
   })
 
   it('serves all keys 30 seconds after all other hosts have lost power', async () => {
-    const { net, members, all } = await start(4)
+    const { net, members, all } = await start(4, AVAILABLE)
     const startedAt = net.now
     for (const { node } of members.slice(1)) net.cutPower(node)
     await all((key) => members[0].map.set(key, 1, { timeoutMs: 35_000 }))

@@ -1,6 +1,6 @@
 import * as v from 'valibot'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { KEYS, type Member, start } from '../../../../../test/features/sharded-map/cluster.ts'
+import { AVAILABLE, KEYS, type Member, start } from '../../../../../test/features/sharded-map/cluster.ts'
 import { useOneHost } from '../../../../../test/support/one-host.ts'
 import { sample } from '../../../../../test/support/size.ts'
 import { virtualNetwork } from '../../testing/index.ts'
@@ -80,10 +80,10 @@ describe('a sharded map', () => {
   })
 
   it('keeps the deletions of a member that was alone, when it meets its cluster', async () => {
-    const { net, members, add, all } = await start(1)
+    const { net, members, add, all } = await start(1, AVAILABLE)
     await all((key) => members[0].map.set(key, 'old'))
     await net.advance(1000)
-    const lone = await add({}, { join: [] })
+    const lone = await add(AVAILABLE, { join: [] })
     await all((key) => lone.map.delete(key))
     await net.settle(lone.node.join(members[0].node.address))
     await net.advance(20_000)
@@ -200,7 +200,7 @@ describe.for([false, true])('a sharded map (requireQuorum: %s)', (requireQuorum)
 
 describe('a sharded map in a partition', () => {
   it('keeps the later change of each key, which may be a deletion', async () => {
-    const { net, members, all } = await start(3)
+    const { net, members, all } = await start(3, AVAILABLE)
     const [lone, { map }] = members
     await all((key) => map.set(key, 'old'))
     net.partition([lone.node], [members[1].node, members[2].node])

@@ -10,7 +10,7 @@ async function startThree(seed: number) {
   const working = new Set<HearsayNode>()
   const overlaps: string[] = []
   const add = async (name: string, join: string[]): Promise<HearsayNode> => {
-    const node = await net.createNode({ name, join, partition: { expected: 3 }, plugins: [singleton()] })
+    const node = await net.createNode({ name, join, plugins: [singleton()] })
     const task: SingletonTask = async ({ signal }) => {
       if (working.size > 0) overlaps.push(name)
       working.add(node)
@@ -18,7 +18,7 @@ async function startThree(seed: number) {
       await net.sleep(400)
       working.delete(node)
     }
-    node.singleton('billing', task, { requireQuorum: true })
+    node.singleton('billing', task)
     return node
   }
   const nodes = [await add('a', []), await add('b', ['a']), await add('c', ['a'])]
@@ -37,8 +37,8 @@ describe('singleton with requireQuorum', () => {
     const starts: string[] = []
     for (const name of ['n1', 'n2', 'n3']) {
       const join = name === 'n1' ? [] : 'n1'
-      const node = await net.createNode({ name, join, partition: { expected: 3 }, plugins: [singleton()] })
-      node.singleton('task', () => void starts.push(name), { requireQuorum: true })
+      const node = await net.createNode({ name, join, plugins: [singleton()] })
+      node.singleton('task', () => void starts.push(name))
     }
     await net.advance(8000)
     expect(starts).toHaveLength(1)
@@ -67,13 +67,13 @@ describe('singleton with requireQuorum', () => {
   })
 
   it('is not running in the tick in which a pause beyond its lease ends', async () => {
-    const net = virtualNetwork()
-    const node = await net.createNode({ partition: { expected: 1 }, plugins: [singleton()] })
-    const job = node.singleton('billing', () => {}, { requireQuorum: true })
+    const net = virtualNetwork({ plugins: [singleton()] })
+    const [node] = (await net.createCluster(3)) as [(typeof net.nodes)[number]]
+    const job = node.singleton('billing', () => {})
     await net.until(() => job.isRunning, 60_000, 100)
-    net.block(node, 3000)
+    net.block(node, 6000)
     expect(job.isRunning).toBe(false)
-    await net.until(() => job.isRunning, 3500, 100)
+    await net.until(() => job.isRunning, 10_000, 100)
   })
 
   // regression: quorum-singleton-restarts-forever
@@ -81,7 +81,7 @@ describe('singleton with requireQuorum', () => {
     async function runBlocking(blockMs: number, options: { pauseToleranceMs?: number }, requireQuorum = true) {
       const net = virtualNetwork({ plugins: [singleton()] })
       const result = { starts: 0, finished: 0, warnings: [] as string[] }
-      for (const node of await net.createCluster(3, { partition: { expected: 3 }, ...options })) {
+      for (const node of await net.createCluster(3, options)) {
         node.on('warning', ({ code, message }) => code === 'ERR_SINGLETON_FAILED' && result.warnings.push(message))
         const task: SingletonTask = async ({ signal }) => {
           result.starts++
@@ -100,7 +100,7 @@ describe('singleton with requireQuorum', () => {
     })
 
     it.each([true, false])('otherwise warns and backs off (requireQuorum: %s)', async (requireQuorum) => {
-      const { starts, warnings } = await runBlocking(requireQuorum ? 2000 : 8000, {}, requireQuorum)
+      const { starts, warnings } = await runBlocking(8000, {}, requireQuorum)
       expect(warnings[0]).toMatch(/"import".*paused.*pauseToleranceMs/)
       expect(starts).toBeLessThan(25)
     })

@@ -35,8 +35,8 @@ function createCluster(seed = 1, latency?: VirtualNetworkOptions['latency']) {
     return all.at(-1) as Candidate
   }
   const running = (): Candidate[] => all.filter(({ job }) => job.isRunning)
-  const start = async (size: number): Promise<Candidate> => {
-    for (let i = 0; i < size; i++) await add(`n${i}`)
+  const start = async (size: number, options?: SingletonOptions): Promise<Candidate> => {
+    for (let i = 0; i < size; i++) await add(`n${i}`, options)
     await net.advance(5000)
     expect(running()).toHaveLength(1)
     return running()[0] as Candidate
@@ -45,6 +45,7 @@ function createCluster(seed = 1, latency?: VirtualNetworkOptions['latency']) {
 }
 
 const SEEDS = Array.from({ length: bySize(5, 20) }, (_, seed) => seed)
+const AVAILABLE = { requireQuorum: false } as const
 
 describe('singleton', () => {
   it.each([5, 50])(
@@ -117,7 +118,7 @@ describe('singleton', () => {
 
   it.each(SEEDS)('leaves exactly one of two when a partition heals, and aborts the other (seed %i)', async (seed) => {
     const { net, all, running, start } = createCluster(seed)
-    await start(5)
+    await start(5, AVAILABLE)
     const nodes = all.map(({ node }) => node)
     const heal = net.partition(nodes.slice(0, 1 + (seed % 4)), nodes.slice(1 + (seed % 4)))
     await net.advance(60_000)
@@ -132,7 +133,7 @@ describe('singleton', () => {
     expect(stops).toMatchObject([{ code: 'ERR_ABORTED' }])
   })
 
-  it('with requireQuorum, runs only in the majority', async () => {
+  it('runs only in the majority', async () => {
     const { net, all, add, running } = createCluster()
     for (const name of ['a', 'b', 'c']) await add(name)
     await net.until(() => running().length === 1, 60_000, 100)
@@ -238,12 +239,12 @@ it.for([
   [10_000, true],
   [20_000, false],
 ] as const)(
-  'a singleton runs once while a switch is down for %i ms (a worker restarts: %s)',
+  'a singleton without requireQuorum runs once while a switch is down for %i ms (a worker restarts: %s)',
   async ([ms, restarts]) => {
     const { net, add, log, running } = createCluster()
     const workers: HearsayNode[] = []
     for (const name of ['a0', 'a1', 'b0', 'b1', 'c0', 'c1'])
-      workers.push((await add(name, {}, { zone: name[0] as string })).node)
+      workers.push((await add(name, AVAILABLE, { zone: name[0] as string })).node)
     await net.advance(10_000)
     const zoneOf = ({ name }: HearsayNode): unknown => name[0]
     for (const zone of ['a', 'b'])
@@ -259,7 +260,7 @@ it.for([
       ) as HearsayNode
       net.crash(worker)
       const successor = await net.restart(worker, { plugins: [singleton()] })
-      successor.singleton('job', ({ signal }) => (log.push('overlap'), once(signal, 'abort')))
+      successor.singleton('job', ({ signal }) => (log.push('overlap'), once(signal, 'abort')), AVAILABLE)
     }
     const before = log.length
     await net.advance(ms + 10_000)
