@@ -3,15 +3,18 @@ import { type Block, blocksOf } from '../../docs/blocks.ts'
 import { inProject } from '../../support/project.ts'
 
 const GUIDE = 'docs/how-to/migrate-from-redis.md'
-/** It saves explicitly, because an implicit save can fail after a 200. */
-const LOGIN = `app.post('/login', (request, response, next) => {
+/** A login saves explicitly, because an implicit save can fail after a 200. A request for each session would be slow. */
+const ROUTES = `app.post('/login', (request, response, next) => {
   request.session.user = 'asha'
   request.session.save((error) => (error ? next(error) : response.json({})))
 })
+app.post('/users', express.json(), async ({ body, sessionStore }, response) => {
+  response.json(await Promise.all(body.map(async (id) => (await sessionStore.get(id))?.user ?? null)))
+})
 `
 
-/** Returns the Express application of the migration guide, with a route to log in. */
+/** Returns the Express application of the migration guide, with routes to log in and to read many sessions. */
 export function guideApplication(): string {
   const [{ declarations, code }] = blocksOf(GUIDE, readFileSync(inProject(GUIDE), 'utf8')) as [Block]
-  return `${declarations}\n${code.replace("'loopback'", "'10.0.0.254'").replace('const server =', `${LOGIN}$&`)}`
+  return `${declarations}\n${code.replace("'loopback'", "'10.0.0.254'").replace('const server =', `${ROUTES}$&`)}`
 }

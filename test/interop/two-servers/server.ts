@@ -107,11 +107,12 @@ export class Server {
   }
 
   /** Rejects if the status is that of an error. */
-  async request(method: string, path: string, cookie = ''): Promise<{ body: string; cookie: string }> {
+  async request(method: string, path: string, cookie = '', json?: unknown): Promise<{ body: string; cookie: string }> {
     const client = `172.16.${randomInt(256)}.${randomInt(256)}` // so that no user reaches the rate limit
-    const headers = { cookie, 'x-forwarded-for': client, connection: 'close' }
+    const headers = { cookie, 'x-forwarded-for': client, connection: 'close', 'content-type': 'application/json' }
     const signal = AbortSignal.any([this.#power.signal, AbortSignal.timeout(35_000)])
-    const response = await fetch(`http://${this.ip}:8080${path}`, { method, headers, redirect: 'manual', signal })
+    const options = { method, headers, body: JSON.stringify(json), redirect: 'manual', signal } as const
+    const response = await fetch(`http://${this.ip}:8080${path}`, options)
     const body = await response.text()
     if (response.status >= 400) throw new Error(`${method} ${path}: ${response.status} ${body}`)
     return { body, cookie: response.headers.get('set-cookie')?.split(';')[0] ?? '' }

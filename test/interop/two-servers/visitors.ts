@@ -14,8 +14,8 @@ interface Period {
   readonly duty: 'serve' | 'refuse'
 }
 
-const VISIT_EVERY_MS = 200
-const READERS = 8
+const VISIT_EVERY_MS = 250
+const BATCH = 500
 
 /** Users who log in, read and log out, and remember what was acknowledged. No server may ever contradict that. */
 export class Visitors {
@@ -67,12 +67,19 @@ export class Visitors {
 
   /** Expects that a server knows every login and every logout, and confirms a new login. It gets no second try. */
   async verify(server: Server): Promise<void> {
-    const queue = [...this.#loggedIn, ...this.#loggedOut].values()
-    const fail = (error: Error): void => this.expect(false, `${server.name} does not serve: ${describe(error)}`)
-    const readAll = async (): Promise<void> => {
-      for (const cookie of queue) await this.#read(server, cookie)
+    const cookies = [...this.#loggedIn, ...this.#loggedOut]
+    try {
+      await this.#logIn(server)
+      for (let from = 0; from < cookies.length; from += BATCH) {
+        const batch = cookies.slice(from, from + BATCH)
+        const compare = this.#expectation(server)
+        const ids = batch.map((cookie) => /s%3A([^.]+)/.exec(cookie)?.[1])
+        const users = JSON.parse((await server.request('POST', '/users', '', ids)).body) as unknown[]
+        for (const [i, cookie] of batch.entries()) compare(cookie, users[i] !== null)
+      }
+    } catch (error) {
+      this.#problems.add(`${server.name} does not serve: ${describe(error as Error)}`)
     }
-    await Promise.all([this.#logIn(server), ...Array.from({ length: READERS }, readAll)]).catch(fail)
   }
 
   /** Reads the latest writes, which an old copy lacks. A logout takes the oldest session, which an old copy has. */
@@ -114,10 +121,17 @@ export class Visitors {
   }
 
   async #read(server: Server, cookie: string): Promise<void> {
-    const wasLoggedOut = this.#loggedOut.includes(cookie)
-    const hasUser = (await server.request('GET', '/', cookie)).body.includes('asha')
-    this.expect(hasUser || !this.#loggedIn.includes(cookie), `${server.name} has lost a session`)
-    this.expect(!hasUser || !wasLoggedOut, `${server.name} has undone a logout`)
+    const compare = this.#expectation(server)
+    compare(cookie, (await server.request('GET', '/', cookie)).body.includes('asha'))
+  }
+
+  /** Returns the function that judges a read which begins now. A logout that overlaps the read allows either answer. */
+  #expectation(server: Server): (cookie: string, hasUser: boolean) => void {
+    const logouts = this.#loggedOut.length
+    return (cookie, hasUser) => {
+      if (hasUser) this.expect(!this.#loggedOut.slice(0, logouts).includes(cookie), `${server.name} has undone a logout`)
+      else this.expect(!this.#loggedIn.includes(cookie), `${server.name} has lost a session`)
+    }
   }
 }
 

@@ -12,13 +12,16 @@ import type { Check } from '../check.ts'
 
 const PACKAGES = ['express', 'express-session', 'express-rate-limit', 'socket.io', 'socket.io-adapter', 'lmdb']
 
+const GROWTH = 'from one server to two'
 /** The lines that hearsay must print in each step, on the first and on the second server. It may print no others. */
 const EXPECTED: Readonly<Record<string, readonly [RegExp[], RegExp[]]>> = {
-  'from one server to two': [[/created the data directory/], [/created the data directory/]],
+  [GROWTH]: [[/created the data directory/], [/created the data directory/]],
   'a release that crashes': [[], [/a bad release/]],
   'a full disk': [[], [/ERR_DISK_FULL.*free up space/, /ERR_MAP_FILE.*hands its keys to other members/]],
-  'an outage of 15 s': [[], []],
+  'an outage of 15 s': [[], [/ERR_NO_QUORUM.*hearsay take-over.*hearsay witness/]],
 }
+/** Which workers print it depends on timing. */
+const TIE_NOTICE = /of these two machines, 10.0.0.1 breaks ties/
 /** The rest of a stack trace, and the hint that Node.js adds to its first warning. */
 const CONTINUATION = /^\s+at |^\(Use `node --trace-warnings/
 
@@ -44,9 +47,11 @@ export const check: Check = {
       for (const { name, problems, slowestMs, printed } of JSON.parse(stdout) as StepResult[]) {
         report.figure(`${name}: slowest request to the healthy server`, Math.round(slowestMs), 'ms')
         report.expect(problems.length === 0, `${name}: ${problems.join('\n')}`)
+        if (name === GROWTH) report.expect(TIE_NOTICE.test(printed.join()), `${name}: nobody said who breaks ties`)
         for (const [i, lines] of printed.entries()) {
           const expected = EXPECTED[name]?.[i] ?? []
-          const needless = lines.filter((line) => ![CONTINUATION, ...expected].some((pattern) => pattern.test(line)))
+          const allowed = [CONTINUATION, ...expected, ...(name === GROWTH ? [TIE_NOTICE] : [])]
+          const needless = lines.filter((line) => !allowed.some((pattern) => pattern.test(line)))
           const missing = expected.filter((pattern) => !lines.some((line) => pattern.test(line)))
           report.expect(needless.length === 0, `${name}: server ${i + 1} printed:\n${needless.join('\n')}`)
           report.expect(missing.length === 0, `${name}: server ${i + 1} did not print ${missing.join(', ')}`)
