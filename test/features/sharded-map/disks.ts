@@ -20,7 +20,7 @@ const LAYOUTS = {
   storms: [[3], [1, 1], [1, 1], [2, 2], [3, 1], [1, 1, 1], [2, 1, 1], [1, 1, 1, 1], [1, 1, 1, 1, 1]],
 } as const
 /** The time between two faults of a storm: within a round, a lease, a verdict or an outage, and beyond. */
-const GAPS_MS = [5, 300, 2000, 6000, 9000, 14_000, 45_000]
+const GAPS_MS = [5, 300, 2000, 6000, 9000, 14_000, 14_000, 45_000]
 const YEAR_MS = 365 * 86_400_000
 const ABSENCES_MS = [60 * SECOND, 7200 * SECOND, YEAR_MS]
 const RECOVERY_MS = 120 * SECOND
@@ -127,7 +127,8 @@ export async function runDisks(
   let afterSkip = (): void => {}
 
   const startLoad = (): void => {
-    stopLoad = net.setInterval(() => void pick(workers, random).workload?.act(random, 2), 150 / workers.length)
+    const intervalMs = (world === 'storms' ? 400 : 150) / workers.length
+    stopLoad = net.setInterval(() => void pick(workers, random).workload?.act(random, 2), intervalMs)
   }
   const startNode = async (worker: Worker): Promise<MapNode> => {
     const { name, host } = worker
@@ -250,7 +251,7 @@ export async function runDisks(
           if (running().some((worker) => worker.node === node)) net.block(node as MapNode, ms)
       },
     ]
-    for (let left = 4 + randomInt(random, 8); left > 0; left--) {
+    for (let left = 5 + randomInt(random, 8); left > 0; left--) {
       await pick(actions, random)()
       await net.sleep(randomInt(random, pick(GAPS_MS, random)))
     }
@@ -358,7 +359,7 @@ export async function runDisks(
   const play = async (): Promise<void> => {
     await disturb(() => startAll(workers, 1))
     startLoad()
-    for (let left = world === 'storms' ? 2 : 0; left > 0; left--) await disturb(storm, 'partition')
+    if (world === 'storms') await net.sleep(2 * SECOND).then(() => disturb(storm, 'partition'))
     for (let left = world === 'storms' ? 0 : 3; left > 0; left--) {
       played.push(pick(Object.keys(rounds).slice(0, layout.length === 1 ? 5 : undefined), random))
       await net.sleep(500)

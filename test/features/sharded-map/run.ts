@@ -55,8 +55,16 @@ async function runFull(seed: number): Promise<Omit<Outcome, 'states'>> {
   return { ...outcome, world: 'scale-downs', setup: { backups: 1, requireQuorum: false }, operations }
 }
 
-async function runWithDisks(seed: number): Promise<Omit<Outcome, 'states'>> {
-  const world = (['one host', 'storms', 'hosts', 'storms'] as const)[seed % 4] as DiskWorld
+/** Runs one seed in the world `storms`, whose map has the default settings. */
+export async function runStorm(seed: number): Promise<Outcome> {
+  const [outcome, states] = await instrumented(seed, () => runWithDisks(seed, 'storms'))
+  return { ...outcome, states }
+}
+
+async function runWithDisks(
+  seed: number,
+  world = (['one host', 'storms', 'hosts', 'storms'] as const)[seed % 4] as DiskWorld,
+): Promise<Omit<Outcome, 'states'>> {
   const backups = pick(world === 'one host' ? [0, 1, 1, 2] : [1, 1, 2], randomStream(seed, 'map'))
   const setup = { backups, requireQuorum: world === 'storms' || requiresQuorum(seed), hasDisks: true }
   const [outcome, operations] = await runDisks(seed, setup, world)
