@@ -89,6 +89,24 @@ describe.concurrent('the dashboard', () => {
     expect(await first.getByText('No problems found').count()).toBe(0)
   })
 
+  it('shows the voters, the one that breaks ties, and a banner while a member has no quorum', async () => {
+    await using agent = await crowdedAgent(0)
+    await using page = await openDashboard(await browser.newPage(), agent)
+    const voter = { isLive: true, isWitness: false, breaksTies: false, isCritical: false }
+    const voters = [
+      { ...voter, name: 'web-1', host: '10.0.0.1', breaksTies: true, isCritical: true },
+      { ...voter, name: 'web-2', host: '10.0.0.2' },
+    ]
+    const checks: object[] = []
+    await page.route('**/doctor/latest', (route) => route.fulfill({ json: { checks, voters, ageMs: 0 } }))
+    await shows(page, 'To survive the loss of either machine')
+    const rows = await page.getByRole('table', { name: 'Voters' }).getByRole('row').allInnerTexts()
+    expect(rows[1]).toMatch(/web-1.*breaks ties.*maps and singletons stop/s)
+    expect(await page.getByText('The quorum needs attention.').count()).toBe(0)
+    checks.push({ check: 'quorum', verdict: 'failed', message: 'no quorum on web-2', advice: 'Start web-1' })
+    await shows(page, 'The quorum needs attention.')
+  })
+
   it('bounds the bytes per second while 1,300 members change, and catches up', async () => {
     await using agent = await crowdedAgent(1300)
     await using proxy = await startProxy(agent.httpAddress ?? '')

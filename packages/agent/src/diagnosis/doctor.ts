@@ -1,6 +1,8 @@
 import type { Finding, Member } from 'hearsay'
 import { formatDurationUnits, plural } from 'hearsay-common'
+import type { QuorumVoter } from 'hearsay/plugins'
 import type { Findings } from './findings.ts'
+import { nameVoter } from './quorum-survey.ts'
 import type { SurveyedMember } from './survey.ts'
 
 /** The outcome of a check. `unknown` means that the check could not run, which does not count as a problem. */
@@ -67,6 +69,8 @@ const OWN_CHECKS: Readonly<Record<string, string>> = {
   ERR_NOT_CAUGHT_UP: 'ready',
   ERR_LOCKED_OUT: 'ready',
   ERR_EXPECTED_TOO_LOW: 'voters',
+  ERR_NO_QUORUM: 'quorum',
+  ERR_UNAVAILABLE: 'availability',
   ERR_NO_BACKUP: 'backups',
   ERR_STORE_FULL: 'memory',
   ERR_BUSY: 'ring keys',
@@ -86,11 +90,17 @@ export function diagnose(findings: Findings): CheckResult[] {
   const results = Object.entries(CHECKS).map(([check, run]) => ({ check, ...run(findings) }))
   const others = findings.reported.flatMap((finding) => {
     const check = ownCheckOf(finding)
-    return check === undefined ? [] : { check, ...warningFor([finding]) }
+    return check === undefined || check === 'quorum' ? [] : { check, ...warningFor([finding]) }
   })
   const { visitors = [] } = findings
+  results.push(...checkQuorum(findings).map((outcome) => ({ check: 'quorum', ...outcome })))
   if (visitors.length > 0) results.push({ check: 'visitors', ...ok(visitors.join(', ')) })
   return [...results, ...others]
+}
+
+/** Runs all checks, and adds the voters. */
+export function report(findings: Findings): { checks: CheckResult[]; voters: readonly QuorumVoter[] } {
+  return { checks: diagnose(findings), voters: findings.quorum[0]?.voters ?? [] }
 }
 
 function checkMembers({ members }: Findings): CheckOutcome {
@@ -198,6 +208,41 @@ function checkVoters(members: readonly SurveyedMember[]): CheckOutcome {
   if (voters.length === 0) return unknown('detection is disabled: see the "partition" setting')
   if (without.length === 0) return ok('all voters that responded are in the majority')
   return failed(`no quorum on ${list(without)}`, 'Check the network between the voters, and start the missing ones')
+}
+
+/** Returns a row for the members without a quorum, and one for the voters. A cluster that needs no quorum gets neither. */
+function checkQuorum({ quorum, reported }: Findings): CheckOutcome[] {
+  const voters = quorum[0]?.voters ?? []
+  const without = quorum.filter(({ hasQuorum }) => !hasQuorum).map(({ member }) => member)
+  const findings = reported.filter(({ code }) => code === 'ERR_NO_QUORUM')
+  const outcomes = voters.length > 0 ? [describeVoters(voters)] : []
+  // Every worker reports the same, so one finding stands for all that have its advice.
+  const distinct = findings.filter((one, i) => findings.findIndex(({ advice }) => advice === one.advice) === i)
+  const { message, advice } = warningFor(distinct)
+  const problem = [without.length > 0 ? `no quorum on ${list(without)}` : '', message].filter(Boolean).join('; ')
+  const fallback = voters.some(({ isLive }) => !isLive)
+    ? 'Start the missing machines, or repair the network; if they are dead, run "hearsay take-over"'
+    : 'This is normal for a few seconds after a start; otherwise run hearsay doctor on that machine'
+  return problem === '' ? outcomes : [failed(problem, advice || fallback), ...outcomes]
+}
+
+function describeVoters(voters: readonly QuorumVoter[]): CheckOutcome {
+  const namesOf = (some: readonly QuorumVoter[]): string[] => some.map(nameVoter)
+  const all = voters.map((voter) => (voter.isWitness ? 'the witness ' : '') + nameVoter(voter))
+  const missing = voters.filter(({ isLive }) => !isLive)
+  const critical = namesOf(voters.filter(({ isCritical }) => isCritical))
+  const risk = critical.length > 0 ? `the loss of ${critical.join(' or ')} would` : 'no single loss would'
+  const message = [
+    `${plural(voters.length, 'voter')}: ${list(all)}`,
+    ...voters.filter(({ breaksTies }) => breaksTies).map(({ name }) => `${name} breaks ties`),
+    ...(missing.length > 0 ? [`missing: ${list(namesOf(missing))}`] : []),
+    ...(missing.length > 0 && critical.length === 0 ? [] : [`${risk} stop the maps and singletons`]),
+  ].join('; ')
+  if (missing.length > 0) return warning(message, 'Start the missing machines, or repair the network')
+  // Two machines are a valid choice, so this is only advice. Two voters on one host would gain nothing from a witness.
+  const isPair = voters.length === 2 && voters[0]?.host !== voters[1]?.host
+  const advice = 'To survive the loss of either machine, start "hearsay witness" on a third one'
+  return { ...ok(message), advice: isPair ? advice : null }
 }
 
 function checkLag({ stats, comparison, self }: Findings): CheckOutcome {

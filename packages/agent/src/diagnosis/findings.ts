@@ -14,7 +14,8 @@ import type { StoreApi } from 'hearsay/plugins'
 import { redactSeed } from '../config/redact.ts'
 import { compareViews, type ViewComparison } from './compare-views.ts'
 import { revokedMembers } from './explain-strict.ts'
-import { takeInventory } from './inventory.ts'
+import { MAX_ASKED, takeInventory } from './inventory.ts'
+import { type QuorumReport, surveyQuorum } from './quorum-survey.ts'
 
 /** The data that the doctor's checks examine. */
 export interface Findings {
@@ -35,6 +36,8 @@ export interface Findings {
   readonly seeds: readonly SeedState[]
   /** Undefined if partition detection is disabled. */
   readonly partition: PartitionView | undefined
+  /** The members' views of the voters, the most telling one first. */
+  readonly quorum: readonly QuorumReport[]
   readonly stores: readonly StoreInfo[]
   /** The problems reported by the node itself and by its plugins. */
   readonly reported: readonly Finding[]
@@ -57,7 +60,7 @@ export async function gatherFindings(node: HearsayNode & StoreApi, wan?: Hearsay
     node.join(addresses, { timeoutMs: STREAM_TIMEOUT_MS, replay: true }), // with replay, this is an ordinary push/pull that skips no events
     node.diagnosis.seeds(),
   ])
-  const inventory = await takeInventory(node)
+  const [inventory, quorum] = await Promise.all([takeInventory(node), surveyQuorum(node, MAX_ASKED)])
   const speakers = node
     .protocols()
     .flatMap(({ compatible, incompatible, missing }) => [...compatible, ...incompatible, ...missing])
@@ -73,6 +76,7 @@ export async function gatherFindings(node: HearsayNode & StoreApi, wan?: Hearsay
     refusedBy: node.diagnosis.refusedBy,
     seeds: seeds.map((state) => ({ ...state, seed: redactSeed(state.seed) })),
     partition: node.partition?.view,
+    quorum: quorum.reports,
     stores: node.stores(),
     reported: [
       ...inventory.findings,

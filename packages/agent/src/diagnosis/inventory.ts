@@ -7,8 +7,8 @@ import { readPeerJson } from '../peer-json.ts'
 
 const TIMEOUT_MS = 2000
 const MAX_RESPONSE_BYTES = 1024 * 1024
-/** How many members a visitor asks for their findings, and for the members that have gone. */
-const MAX_ASKED = 32
+/** How many members are asked for their findings, their voters, and the members that have gone. */
+export const MAX_ASKED = 32
 
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0))
 const text = (max: number) => v.pipe(v.string(), v.maxLength(max))

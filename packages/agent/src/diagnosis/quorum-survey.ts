@@ -51,6 +51,24 @@ export function nameVoter({ name, host }: QuorumVoter): string {
   return `${name} (${host})`
 }
 
+/** Returns the evidence, if there is any, that the reports come from both sides of a partition. Neither side is dead then. */
+export function findDivision(reports: readonly QuorumReport[]): string | undefined {
+  const serving = reports.find(({ hasQuorum }) => hasQuorum)
+  const waiting = reports.find(({ hasQuorum }) => !hasQuorum)
+  if (serving && waiting) return `${serving.member} has a quorum, although ${waiting.member} has none`
+  const live = reports.flatMap(({ voters }) => voters.filter(({ isLive }) => isLive))
+  for (const { member, voters } of reports) {
+    // A voter goes by the name of any of its processes, so its address counts too. Neither does if a live voter shares it.
+    const unreached = live.filter((one) => !voters.some(({ isLive, name }) => isLive && name === one.name))
+    const isShared = (host: string): boolean => voters.some((voter) => voter.isLive && voter.host === host)
+    const isRunning = ({ name, host }: QuorumVoter): boolean =>
+      unreached.some((one) => one.name === name || (one.host === host && !isShared(host)))
+    const running = voters.find((voter) => !voter.isLive && isRunning(voter))
+    if (running) return `${nameVoter(running)} still runs, although ${member} cannot reach it`
+  }
+  return undefined
+}
+
 /** A member that keeps keys follows the voters most closely. One that has only just started knows none. */
 function rank({ voters, mayTakeOver, hasQuorum }: QuorumReport): number {
   return 4 * Number(voters.length > 0) + 2 * Number(mayTakeOver) + Number(hasQuorum)

@@ -1,6 +1,7 @@
 import type { Member, MemberHistory, MemberStatus } from 'hearsay'
 import type { MemberMatrix, ProbeGraph } from '../diagnosis/cluster-sample.ts'
 import type { Disagreement, ViewComparison } from '../diagnosis/compare-views.ts'
+import type { QuorumVoter } from 'hearsay/plugins'
 import type { CheckResult } from '../diagnosis/doctor.ts'
 import type { MemberExplanation } from '../diagnosis/why.ts'
 import type { Versioned } from './responses.ts'
@@ -34,6 +35,8 @@ export interface TopologyResponse extends Versioned, ProbeGraph {}
 /** `GET doctor`. */
 export interface DoctorResponse extends Versioned {
   readonly checks: readonly CheckResult[]
+  /** The machines that vote, oldest first. Empty if no member needs a quorum. */
+  readonly voters: readonly QuorumVoter[]
 }
 
 /** `GET probes`: this node's probe results for each member. */

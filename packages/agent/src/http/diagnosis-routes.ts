@@ -1,7 +1,7 @@
 import type { FastifyInstance } from 'fastify'
 import type { HearsayNode } from 'hearsay'
 import { compareViews, type ViewComparison, fetchView } from '../diagnosis/compare-views.ts'
-import { diagnose } from '../diagnosis/doctor.ts'
+import { report } from '../diagnosis/doctor.ts'
 import { describeRefusals } from '../diagnosis/explain-strict.ts'
 import { gatherFindings } from '../diagnosis/findings.ts'
 import { processReport } from '../diagnosis/process-report.ts'
@@ -62,7 +62,7 @@ export function addDiagnosisRoutes(http: FastifyInstance, agent: DiagnosisTarget
   http.get(
     '/v1/hearsay/doctor',
     (): Promise<DoctorResponse> =>
-      gatherFindings(node, agent.wan).then((findings) => ({ schema: SCHEMA, checks: diagnose(findings) })),
+      gatherFindings(node, agent.wan).then((findings) => ({ schema: SCHEMA, ...report(findings) })),
   )
   http.get('/v1/hearsay/probes', (): ProbesResponse => ({ schema: SCHEMA, members: probedMembers(node) }))
   http.get('/v1/hearsay/debug', (): DebugResponse => {

@@ -1,6 +1,7 @@
 import type { FastifyInstance } from 'fastify'
 import { errorMessage } from 'hearsay-common'
-import { type CheckResult, diagnose } from '../diagnosis/doctor.ts'
+import type { QuorumVoter } from 'hearsay/plugins'
+import { type CheckResult, report } from '../diagnosis/doctor.ts'
 import { gatherFindings } from '../diagnosis/findings.ts'
 import { SCHEMA, type Versioned } from '../http/responses.ts'
 import type { AgentNode } from '../options.ts'
@@ -9,12 +10,16 @@ import type { AgentNode } from '../options.ts'
 export interface LatestDoctorResponse extends Versioned {
   /** Empty until the first run has finished. */
   readonly checks: readonly CheckResult[]
+  /** The machines that vote, oldest first. Empty if no member needs a quorum. */
+  readonly voters: readonly QuorumVoter[]
   /** The time since these checks finished, in milliseconds. */
   readonly ageMs: number
   /** True if a member's status or a network partition has changed since these checks started. */
   readonly isOutdated: boolean
   readonly isRunning: boolean
 }
+
+type Report = Pick<LatestDoctorResponse, 'checks' | 'voters'>
 
 const MAX_AGE_MS = 60_000
 /**
@@ -30,29 +35,30 @@ const SMALL_CLUSTER = 50
  * `doctor` runs in the background.
  */
 export function addLatestDoctorRoutes(http: FastifyInstance, node: AgentNode): void {
-  let last: { readonly checks: readonly CheckResult[]; readonly at: number; readonly state: string } | undefined
+  let last: (Report & { readonly at: number; readonly state: string }) | undefined
   let isRunning = false
   const respond = (isForced: boolean): LatestDoctorResponse => {
     const members = node.members()
     const state = JSON.stringify([members.map(({ status }) => status), node.partition?.view])
     const isOutdated = last !== undefined && state !== last.state
-    const hasProblem = last?.checks.some(({ advice }) => advice !== null) === true
+    const hasProblem = last?.checks.some(({ verdict }) => verdict === 'warning' || verdict === 'failed') === true
     const ageMs = last === undefined ? 0 : Math.round(performance.now() - last.at)
     const maxAgeMs = isOutdated ? MAX_AGE_AFTER_CHANGE_MS : hasProblem ? MAX_AGE_OF_PROBLEM_MS : MAX_AGE_MS
     const isDue = isForced || last === undefined || ageMs > maxAgeMs * Math.max(1, members.length / SMALL_CLUSTER)
     if (isDue && !isRunning) void run(state)
-    return { schema: SCHEMA, checks: last?.checks ?? [], ageMs, isOutdated, isRunning }
+    return { schema: SCHEMA, checks: last?.checks ?? [], voters: last?.voters ?? [], ageMs, isOutdated, isRunning }
   }
   const run = async (state: string): Promise<void> => {
     isRunning = true
-    const checks = await gatherFindings(node).then(diagnose).catch(describeFailure)
-    last = { checks, at: performance.now(), state }
+    const result = await gatherFindings(node).then(report).catch(describeFailure)
+    last = { ...result, at: performance.now(), state }
     isRunning = false
   }
   http.get('/v1/hearsay/doctor/latest', () => respond(false))
   http.post('/v1/hearsay/doctor/latest', () => respond(true))
 }
 
-function describeFailure(error: unknown): CheckResult[] {
-  return [{ check: 'doctor', verdict: 'failed', message: errorMessage(error), advice: 'Run the checks again' }]
+function describeFailure(error: unknown): Report {
+  const advice = 'Run the checks again'
+  return { checks: [{ check: 'doctor', verdict: 'failed', message: errorMessage(error), advice }], voters: [] }
 }

@@ -16,6 +16,7 @@ export const DOCTOR_PATH = '/v1/hearsay/doctor/latest'
 const TONES: Readonly<Record<Verdict, Tone>> = { failed: 'bad', warning: 'warn', ok: 'ok', unknown: 'muted' }
 /** The checks whose failure is shown in a banner, because no panel would reveal it. */
 const BANNERS: Readonly<Record<string, string>> = {
+  quorum: 'The quorum needs attention.',
   keys: 'The members’ encryption keys differ.',
   clocks: 'The members’ clocks differ.',
   versions: 'The members run different versions.',
@@ -31,6 +32,7 @@ export function DoctorBanners({ checks }: { readonly checks: readonly CheckResul
   const serious = checks
     .filter(({ message }) => !message.startsWith('there is no cluster key')) // usual in a local cluster
     .filter((result) => isProblem(result) && Object.hasOwn(BANNERS, result.check))
+    .filter(({ check }, i, all) => all.findIndex((other) => other.check === check) === i)
   return serious.map(({ check, verdict, advice }) => (
     <Banner key={check} tone={toneOf(verdict, TONES)} title={BANNERS[check]}>
       {advice}.

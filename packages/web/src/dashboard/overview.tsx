@@ -9,6 +9,7 @@ import { list } from './banners.tsx'
 import { DemoPanel } from './demo-controls.tsx'
 import { DOCTOR_PATH, DoctorBanners, DoctorCard } from './doctor.tsx'
 import { isStale } from './feed.ts'
+import { VotersCard } from './voters.tsx'
 
 const EVENTS: Readonly<Record<MemberTransition['type'], readonly [Tone, string]>> = {
   join: ['ok', 'joined'],
@@ -48,6 +49,7 @@ export function Overview() {
         <Stat label="Agent uptime" value={uptime} />
       </Stats>
       <DemoPanel />
+      <VotersCard voters={doctor.data?.voters ?? []} />
       <div class="columns">
         <DoctorCard poll={doctor} />
         <Card title="Recent member events" description={`As ${name} saw them, newest first.`}>

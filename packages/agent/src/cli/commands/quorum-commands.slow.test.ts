@@ -143,6 +143,37 @@ describe('hearsay take-over', TIMEOUT, () => {
     expect(node.quorum.status().hasQuorum).toBe(false)
   })
 
+  it('takes over on a running server that has lost the tie-breaker', async () => {
+    const script = `import { createNode, optionsFromEnv } from 'hearsay'
+      import { shardedMap } from 'hearsay/plugins'
+      const node = await createNode({ ...optionsFromEnv(), plugins: [shardedMap()] })
+      await node.shardedMap('sessions').ready()
+      console.log('ready')`
+    const address = `127.0.0.1:${await freePort()}`
+    const env = { HEARSAY_NAME: 'a', HEARSAY_BIND: address, HEARSAY_PORT_COUNT: '1', HEARSAY_DATA_DIR: join(root, 'a') }
+    const a = new TestProcess(process.execPath, ['--input-type=module', '--eval', script], env)
+    cleanUps.push(() => a.kill())
+    await untilPrinted(a, 'ready')
+    const { node, sessions } = await startServer('b', [address])
+    await sessions.ready()
+    await sessions.set('asha', 1)
+    a.signal('SIGSTOP')
+    await waitUntil('it has no quorum', () => !node.quorum.status().hasQuorum && node.member('a')?.status === 'failed')
+    const doctor = await runCli(['doctor', '--join', node.address])
+    expect([doctor.code, doctor.stdout]).toEqual([4, expect.stringContaining('failed\tquorum\tno quorum on b')])
+    const stdout = expect.stringMatching(/^Missing: a .*b has taken over/s)
+    expect(await runCli(['take-over', '--force', '--join', node.address])).toEqual({ code: 0, stdout, stderr: '' })
+    expect(await sessions.get('asha')).toBe(1)
+  })
+
+  it('takes over on a server that knows no voters, and waits for its seeds', async () => {
+    const { node, sessions } = await startServer('b', [NOBODY])
+    const run = (...flags: string[]) => runCli(['take-over', '--join', node.address, ...flags])
+    expect(await run()).toMatchObject({ code: 6, stdout: expect.stringContaining('b: it knows no voters') })
+    expect(await run('--force')).toMatchObject({ code: 0, stderr: '' })
+    await sessions.ready()
+  })
+
   it('says so if no member keeps keys', async () => {
     await using node = await createNode({ bind: '127.0.0.1:0', key: KEY })
     const { code, stderr } = await runCli(['take-over', '--force', '--join', node.address])

@@ -1,9 +1,8 @@
 import { HearsayError, type HearsayNode } from 'hearsay'
 import { escapeForTerminal, VISITOR_METHODS } from 'hearsay-common'
-import type { QuorumVoter } from 'hearsay/plugins'
 import * as v from 'valibot'
 import { takeInventory } from '../../diagnosis/inventory.ts'
-import { nameVoter, type QuorumReport, surveyQuorum, voterList } from '../../diagnosis/quorum-survey.ts'
+import { findDivision, nameVoter, surveyQuorum, voterList } from '../../diagnosis/quorum-survey.ts'
 import { SCHEMA } from '../../http/responses.ts'
 import type { Agent } from '../../index.ts'
 import { readPeerJson } from '../../peer-json.ts'
@@ -19,6 +18,7 @@ export interface TakeOverOptions {
 
 /** Longer than the 30 seconds after which the member gives up, so that its own error arrives. */
 const TIMEOUT_MS = 35_000
+const MAX_PROBLEMS = 5
 const LOSSES = [
   'A take-over loses the keys that only the missing machines have, and all that they have changed since they were last heard.',
   'If they still run, both sides accept writes until they meet, and theirs are then lost.',
@@ -36,10 +36,16 @@ export async function runTakeOver({ visitor: { node }, force = false, json = fal
     if (silent.length > 0) throw new CliError(EXIT.partial, unanswered)
     throw new CliError(EXIT.notFound, 'no reachable member keeps keys or runs a singleton: start the application first')
   }
-  refuseIfDivided(candidates)
+  const division = findDivision(candidates)
+  if (division !== undefined) {
+    const advice = 'repair the network, or stop one side; if a machine has only just failed or started, try again'
+    throw new CliError(EXIT.refused, escapeForTerminal(`nothing was changed, because ${division}: ${advice}`))
+  }
   const missing = chosen.voters.filter(({ isLive }) => !isLive)
-  // A machine that no longer votes may still have the only current copy of some keys.
-  const problems = findings.filter(({ advice }) => advice.includes('take-over')).map(({ message }) => message)
+  // The findings also name machines that do not vote, but have the only current copy of some keys.
+  const problems = findings
+    .filter(({ code, advice }) => advice.includes('take-over') && (code !== 'ERR_NO_QUORUM' || missing.length === 0))
+    .map(({ message }) => message)
   if (chosen.voters.length === 0 && !chosen.hasQuorum)
     problems.push(`${chosen.member}: it knows no voters, and waits for its seeds`)
   const finish = (tookOver: boolean): void => {
@@ -51,7 +57,7 @@ export async function runTakeOver({ visitor: { node }, force = false, json = fal
     return finish(false)
   }
   if (missing.length > 0) say(`Missing: ${missing.map(nameVoter).join(', ')}`)
-  for (const line of [...problems.slice(0, missing.length > 0 ? 0 : 5), ...LOSSES]) say(line)
+  for (const line of [...problems.slice(0, MAX_PROBLEMS), ...LOSSES]) say(line)
   if (!force) {
     finish(false)
     throw new CliError(EXIT.refused, 'nothing was changed: make sure that the missing machines are off, and add --force')
@@ -59,29 +65,6 @@ export async function runTakeOver({ visitor: { node }, force = false, json = fal
   await takeOver(node, chosen.member)
   say(`${chosen.member} has taken over. A machine that returns discards its copies.`)
   finish(true)
-}
-
-/** This command may reach both sides of a partition. Neither side is dead then. */
-function refuseIfDivided(reports: readonly QuorumReport[]): void {
-  const refuse = (problem: string): never => {
-    const advice = 'repair the network, or stop one side; if a machine has only just failed or started, try again'
-    throw new CliError(EXIT.refused, escapeForTerminal(`nothing was changed, because ${problem}: ${advice}`))
-  }
-  const serving = reports.find(({ hasQuorum }) => hasQuorum)
-  const waiting = reports.find(({ hasQuorum }) => !hasQuorum)
-  if (serving && waiting) refuse(`${serving.member} has a quorum, although ${waiting.member} has none`)
-  const live = reports.flatMap(({ voters }) => voters.filter(({ isLive }) => isLive))
-  for (const { member, voters } of reports) {
-    // A voter goes by the name of any of its processes, so its address counts too, unless another voter shares it.
-    const isRunning = ({ name, host }: QuorumVoter): boolean =>
-      live.some((one) => one.name === name || (one.host === host && voters.filter((x) => x.host === host).length === 1))
-    const running = voters.find((voter) => !voter.isLive && isRunning(voter) && !hasNamesake(voters, voter))
-    if (running) refuse(`${nameVoter(running)} still runs, although ${member} cannot reach it`)
-  }
-}
-
-function hasNamesake(voters: readonly QuorumVoter[], voter: QuorumVoter): boolean {
-  return voters.some((other) => other !== voter && other.name === voter.name)
 }
 
 async function takeOver(node: HearsayNode, member: string): Promise<void> {

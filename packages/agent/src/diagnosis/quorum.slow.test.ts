@@ -1,0 +1,80 @@
+import { shardedMap, store, witness } from 'hearsay/plugins'
+import { virtualNetwork } from 'hearsay/testing'
+import { describe, expect, it } from 'vitest'
+import { type CheckResult, diagnose } from './doctor.ts'
+import { gatherFindings } from './findings.ts'
+import { findDivision, type QuorumReport } from './quorum-survey.ts'
+
+async function startPair() {
+  const net = virtualNetwork()
+  const start = async (name: string) => {
+    const node = await net.createNode({ name, join: name === 'a' ? [] : 'a', plugins: [shardedMap()] })
+    await net.settle(node.shardedMap('sessions').ready())
+    await net.advance(5000)
+    return node
+  }
+  const a = await start('a')
+  const b = await start('b')
+  const examine = async (name: string, join: string): Promise<CheckResult[]> => {
+    const doctor = await net.createNode({ name, join, plugins: [store()] })
+    await net.advance(1000)
+    const checks = diagnose(await net.settle(gatherFindings(doctor)))
+    await net.settle(doctor.leave())
+    return checks.filter(({ check, verdict }) => check === 'quorum' || (check === 'traffic' && verdict !== 'ok'))
+  }
+  return { net, a, b, examine }
+}
+
+describe.each(['hearsay-visitor-1', 'agent'])('the doctor on %s', (name) => {
+  it('names the tie-breaker of two machines without an alarm, until a witness votes', async () => {
+    const { net, examine } = await startPair()
+    const message = /^2 voters: a \(.+\), b \(.+\); a breaks ties; the loss of a \(\S+\) would stop the maps/
+    expect(await examine(name, 'b')).toMatchObject([
+      { verdict: 'ok', message: expect.stringMatching(message), advice: expect.stringContaining('hearsay witness') },
+    ])
+    await net.createNode({ name: 'w', join: 'a', plugins: [witness()] })
+    await net.advance(10_000)
+    expect(await examine(name, 'b')).toMatchObject([
+      { verdict: 'ok', message: expect.stringMatching(/the witness w .*; no single loss would/), advice: null },
+    ])
+  })
+
+  it('fails for a member without a quorum', async () => {
+    const { net, a, examine } = await startPair()
+    net.pause(a)
+    await net.advance(30_000)
+    expect(await examine(name, 'b')).toMatchObject([
+      {
+        verdict: 'failed',
+        message: expect.stringMatching(/^no quorum on b/),
+        advice: expect.stringContaining('hearsay take-over'),
+      },
+      { verdict: 'warning', message: expect.stringContaining('missing: a') },
+    ])
+  })
+})
+
+describe('findDivision', () => {
+  /** Each voter is `NAME@HOST`, with a leading `-` if it is missing. */
+  function report(member: string, hasQuorum: boolean, ...list: string[]): QuorumReport {
+    const voters = list.map((text) => {
+      const [name = '', host = ''] = text.replace('-', '').split('@')
+      return { name, host, isLive: !text.startsWith('-'), isWitness: false, breaksTies: false, isCritical: false }
+    })
+    return { member, hasQuorum, mayTakeOver: true, voters }
+  }
+
+  it('finds a side that serves beside one that waits', () => {
+    const reports = [report('a', true, 'a@1'), report('b', false, '-a@1', 'b@2')]
+    expect(findDivision(reports)).toBe('a has a quorum, although b has none')
+  })
+
+  it('finds a missing machine that answers under the name of another worker', () => {
+    const reports = [report('b', false, '-a1@1', 'b@2'), report('a2', false, 'a2@1', '-b@2')]
+    expect(findDivision(reports)).toBe('a1 (1) still runs, although b cannot reach it')
+  })
+
+  it('accepts the workers of one side, even if the missing voter shares their host', () => {
+    expect(findDivision([report('b1', false, '-a@1', 'b2@1'), report('b2', false, '-a@1', 'b1@1')])).toBeUndefined()
+  })
+})
