@@ -34,14 +34,12 @@ export interface Visit {
  */
 export async function startVisit(flags: VisitFlags, isLocal = false): Promise<Visit> {
   const options = visitorOptions(flags, isLocal && !('join' in flags))
-  const agent = await options
-    .then(createAgent)
-    .catch((cause: unknown) => {
-      if (!(cause instanceof HearsayError || cause instanceof ConfigError)) throw cause
-      const lacksKey = cause instanceof HearsayError && cause.code === 'ERR_INSECURE_BIND'
-      const advice = 'pass the cluster key with --key-file or HEARSAY_KEY, or set HEARSAY_INSECURE_GOSSIP=yes'
-      throw new CliError(EXIT.usage, lacksKey ? advice : cause.message, { cause })
-    })
+  const agent = await options.then(createAgent).catch((cause: unknown) => {
+    if (!(cause instanceof HearsayError || cause instanceof ConfigError)) throw cause
+    const lacksKey = cause instanceof HearsayError && cause.code === 'ERR_INSECURE_BIND'
+    const advice = 'pass the cluster key with --key-file or HEARSAY_KEY, or set HEARSAY_INSECURE_GOSSIP=yes'
+    throw new CliError(EXIT.usage, lacksKey ? advice : cause.message, { cause })
+  })
   const { node } = agent
   await join(agent, [(await options).join ?? []].flat(), isLocal)
   let isDeserted = false

@@ -11,7 +11,10 @@ const COLUMNS: readonly Column<Voter>[] = [
     label: 'State',
     render: ({ isLive }) => <Badge tone={isLive ? 'ok' : 'bad'}>{isLive ? 'live' : 'missing'}</Badge>,
   },
-  { label: 'Role', value: ({ isWitness, breaksTies }) => (isWitness ? 'witness' : breaksTies ? 'breaks ties' : 'voter') },
+  {
+    label: 'Role',
+    value: ({ isWitness, breaksTies }) => (isWitness ? 'witness' : breaksTies ? 'breaks ties' : 'voter'),
+  },
   {
     label: 'If it is lost',
     value: ({ isLive, isCritical }) => (isCritical ? 'maps and singletons stop' : isLive ? 'no change' : ''),

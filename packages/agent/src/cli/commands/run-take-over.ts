@@ -60,7 +60,10 @@ export async function runTakeOver({ visitor: { node }, force = false, json = fal
   for (const line of [...problems.slice(0, MAX_PROBLEMS), ...LOSSES]) say(line)
   if (!force) {
     finish(false)
-    throw new CliError(EXIT.refused, 'nothing was changed: make sure that the missing machines are off, and add --force')
+    throw new CliError(
+      EXIT.refused,
+      'nothing was changed: make sure that the missing machines are off, and add --force',
+    )
   }
   await takeOver(node, chosen.member)
   say(`${chosen.member} has taken over. A machine that returns discards its copies.`)
