@@ -1,4 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs'
+import { gunzipSync } from 'node:zlib'
 import { inProject } from '../support/project.ts'
 
 /** The cluster key of all fixtures. */
@@ -16,7 +17,8 @@ export function recordedVersions(): string[] {
 
 /** Reads a JSON file of a release. */
 export function readFixture(version: string, name: string): unknown {
-  return parse(readFileSync(`${fixtureFolder(version)}/${name}`, 'utf8'))
+  const bytes = readFileSync(`${fixtureFolder(version)}/${name}`)
+  return parse((name.endsWith('.gz') ? gunzipSync(bytes) : bytes).toString())
 }
 
 /** Returns JSON that also has bytes, as `0x` and hexadecimal digits, bigints and maps. It omits Serf's copy of the raw message. */

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join, relative } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { VERSION } from '../../packages/agent/src/version.ts'
+import { recordClusters } from './clusters.ts'
 import { recordDisk } from './disk.ts'
 import { fixtureFolder, stringify } from './fixtures.ts'
 import { createIdentities } from './identities.ts'
@@ -23,6 +24,7 @@ const identities = createIdentities()
 const files = new Map<string, string | Uint8Array>([
   ['identities.json', `${JSON.stringify(identities, undefined, 2)}\n`],
   ['messages.json', toLines(recordMessages(await wireFormats(identities)))],
+  ['clusters.json.gz', gzipSync(toLines(await recordClusters()))],
 ])
 for (const mode of MODES) files.set(`${mode}-session.json`, toLines(await recordSession(mode, identities)))
 

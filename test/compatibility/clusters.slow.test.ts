@@ -1,0 +1,46 @@
+import { describe, expect, it } from 'vitest'
+import { type ShardedMap, shardedMap } from '../../packages/hearsay/src/plugins.ts'
+import { virtualNetwork } from '../../packages/hearsay/src/testing/index.ts'
+import { sample } from '../support/size.ts'
+import { type ClusterFixture, type DiskImage, KEYS, restoreDisk } from './clusters.ts'
+import { readFixture, recordedVersions } from './fixtures.ts'
+
+/** The orders in which the machines boot. The first one starts with the machine that may be out of date. */
+const ORDERS = [['a'], ['ba', 'ab'], ['bca', 'abc', 'acb', 'bac', 'cab', 'cba']]
+
+describe.each(recordedVersions())('the data directories of %s', (version) => {
+  const fixtures = readFixture(version, 'clusters.json.gz') as ClusterFixture[]
+
+  describe.each(fixtures.map((fixture) => [fixture.title, fixture] as const))('after %s', (_, { disks, entries }) => {
+    const starts = sample(ORDERS[disks.size - 1] ?? [], 2).flatMap((order) =>
+      [0, 90].map((seconds) => ({ order, seconds })),
+    )
+
+    it.each(starts)('have every key, and none that is old: $order boot $seconds s apart', async ({ order, seconds }) => {
+      const net = virtualNetwork({ plugins: [shardedMap()] })
+      await net.fastForward(3_600_000)
+      const stopped = await Promise.all([...disks.keys()].map((name) => net.createNode({ name })))
+      for (const node of stopped) net.crash(node)
+      const maps: ShardedMap<string>[] = []
+      const reads: Promise<unknown>[] = []
+      const wrong: string[] = []
+      const check = (key: string, value: string | undefined): unknown =>
+        value === entries.get(key) || wrong.push(`${key} is ${value} with ${maps.length} machines`)
+
+      for (const name of order) {
+        const options = { join: [...disks.keys()], dataDir: '/data', disk: await restoreDisk(disks.get(name) as DiskImage) }
+        const node = await net.restart(stopped.find((old) => old.name === name) as (typeof stopped)[number], options)
+        const map = node.shardedMap<string>('shop')
+        maps.push(map)
+        for (const waitMs of [0, seconds * 1000]) {
+          await net.advance(maps.length < disks.size ? waitMs : 0)
+          reads.push(Promise.allSettled(KEYS.map((key) => map.get(key).then((value) => check(key, value)))))
+        }
+      }
+      await net.settle(Promise.all([...reads, ...maps.map((map) => map.ready())]))
+      expect(wrong).toEqual([])
+      for (const map of maps)
+        expect(await net.settle(Promise.all(KEYS.map((key) => map.get(key))))).toEqual(KEYS.map((key) => entries.get(key)))
+    })
+  })
+})
