@@ -47,9 +47,11 @@ async function ordinaryFaults(site: Site, victim: Server): Promise<void> {
   const name = label(site, victim)
   await site.row(`${name} deploys`, [], () => victim.deploy())
   await site.row(`${name} is in a crash loop`, [victim], async () => {
-    await victim.deploy(undefined, true)
+    victim.install('bad')
+    victim.signal('SIGINT', victim.workers) // a reload would wait a minute for a worker that never listens
     await outlast(site, other)
-    await victim.deploy()
+    victim.install('good')
+    victim.signal('SIGKILL', victim.workers)
   })
   await site.row(`${name} has a full disk`, [victim], async () => {
     const free = victim.fillDisk()

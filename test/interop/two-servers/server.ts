@@ -41,8 +41,8 @@ export class Server {
   variables: Variables = {}
   readonly #number: number
   readonly #folder: string
+  readonly #script: string
   readonly #installation: Installation
-  #power = new AbortController()
   #printedBytes = 0
 
   constructor(n: number, installation: Installation) {
@@ -52,7 +52,9 @@ export class Server {
     this.dataDir = `${folder}/disk/hearsay`
     this.#number = n
     this.#folder = folder
+    this.#script = `${installation.project}/web-${n}.mjs`
     this.#installation = installation
+    this.install('good')
     sh(
       `mkdir -p ${folder}/disk; touch ${folder}/log; truncate -s 40M ${folder}/image; mkfs.ext4 -q -m 0 ${folder}/image`,
     )
@@ -70,17 +72,20 @@ export class Server {
     return this.#processes.filter((pid) => pid !== daemon)
   }
 
+  /** Installs the code that the next workers run. A bad release crashes half a second after it is ready. */
+  install(release: 'good' | 'bad'): void {
+    const code = readFileSync(`${this.#installation.project}/server.mjs`, 'utf8')
+    writeFileSync(this.#script, release === 'bad' ? code + CRASH : code)
+  }
+
   /** Starts or reloads two workers, with the PM2 settings of the guide. The variables default to the last ones. */
-  async deploy(variables: Variables = this.variables, isCrashing = false): Promise<void> {
-    const { project } = this.#installation
+  async deploy(variables: Variables = this.variables): Promise<void> {
     const folder = this.#folder
-    const script = `${project}/${this.name}.mjs`
     const env = { HEARSAY_DATA_DIR: this.dataDir, ...variables }
     const logs = { out_file: `${folder}/log`, error_file: `${folder}/log`, merge_logs: true }
     const timeouts = { listen_timeout: 60_000, kill_timeout: 30_000 }
-    const app = { name: 'shop', script, instances: 2, exec_mode: 'cluster', env, ...timeouts, ...logs }
+    const app = { name: 'shop', script: this.#script, instances: 2, exec_mode: 'cluster', env, ...timeouts, ...logs }
     this.variables = variables
-    writeFileSync(script, readFileSync(`${project}/server.mjs`, 'utf8') + (isCrashing ? CRASH : ''))
     writeFileSync(`${folder}/pm2.json`, JSON.stringify({ apps: [app] }))
     await this.#pm2('startOrReload', `${folder}/pm2.json`, '--update-env')
   }
@@ -110,7 +115,7 @@ export class Server {
   async request(method: string, path: string, cookie = '', json?: unknown): Promise<{ body: string; cookie: string }> {
     const client = `172.16.${randomInt(256)}.${randomInt(256)}` // so that no user reaches the rate limit
     const headers = { cookie, 'x-forwarded-for': client, connection: 'close', 'content-type': 'application/json' }
-    const signal = AbortSignal.any([this.#power.signal, AbortSignal.timeout(35_000)])
+    const signal = AbortSignal.timeout(path === '/readyz' ? 2000 : 35_000) // PM2 can lose a connection to a dead worker
     const options = { method, headers, body: JSON.stringify(json), redirect: 'manual', signal } as const
     const response = await fetch(`http://${this.ip}:8080${path}`, options)
     const body = await response.text()
@@ -161,7 +166,6 @@ export class Server {
   async cutPower(): Promise<void> {
     const folder = this.#folder
     this.setConnected(false)
-    this.#power.abort()
     const hasEnded = (): boolean => (this.signal('SIGKILL'), this.#processes.length === 0)
     await waitUntil(`the processes of ${this.name} have ended`, hasEnded)
     // In the background, because the users' requests are being timed.
@@ -174,7 +178,6 @@ export class Server {
   powerOn(): void {
     const { name } = this
     const folder = this.#folder
-    this.#power = new AbortController()
     sh(`mount -o loop,commit=600 ${folder}/image ${folder}/disk; ip netns add ${name}
       ip link add to-${name} up master lan type veth peer name eth0 address 02:00:00:00:00:0${this.#number} netns ${name}
       ip -n ${name} link set lo up; ip -n ${name} link set eth0 up; ip -n ${name} address add ${this.ip}/24 dev eth0`)

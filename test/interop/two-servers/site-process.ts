@@ -39,8 +39,10 @@ await step('from one server to two', async () => {
   for (const server of [healthy, sick]) await server.deploy(settings)
 })
 await step('a release that crashes', async () => {
-  await sick.deploy(settings, true)
+  sick.install('bad')
+  await sick.deploy()
   await sleep(10_000)
+  sick.install('good')
   await sick.deploy()
   await sick.untilReady()
 })

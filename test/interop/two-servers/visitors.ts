@@ -12,6 +12,7 @@ export interface Observations {
 /** What a server must do with the requests that begin and end in one period. */
 interface Period {
   readonly duty: 'serve' | 'refuse'
+  readonly visits: Promise<unknown>[]
 }
 
 const VISIT_EVERY_MS = 250
@@ -27,12 +28,12 @@ export class Visitors {
 
   /** From now on, no request to these servers may fail. */
   expectService(...servers: Server[]): void {
-    for (const server of servers) this.#periods.set(server, { duty: 'serve' })
+    for (const server of servers) this.#periods.set(server, { duty: 'serve', visits: [] })
   }
 
   /** From now on, this server may confirm no write. */
   expectRefusal(server: Server): void {
-    this.#periods.set(server, { duty: 'refuse' })
+    this.#periods.set(server, { duty: 'refuse', visits: [] })
   }
 
   /** From now on, the requests to these servers may succeed or fail. */
@@ -47,12 +48,16 @@ export class Visitors {
 
   /** Runs an action while visitors arrive at the servers. They do not wait for each other, so a pause queues some. */
   async during(servers: readonly Server[], action: () => Promise<unknown>): Promise<Observations> {
-    const visits: Promise<unknown>[] = []
-    const arrive = (): unknown => visits.push(...servers.map((server) => this.#visit(server)))
+    const arrive = (): void => {
+      for (const server of servers) {
+        const visit = this.#visit(server)
+        this.#periods.get(server)?.visits.push(visit)
+      }
+    }
     const timer = setInterval(arrive, VISIT_EVERY_MS)
     await action().catch((error: Error) => this.#problems.add(error.message))
     clearInterval(timer)
-    await Promise.all(visits)
+    await Promise.all([...this.#periods.values()].flatMap(({ visits }) => visits))
     const observations = { problems: [...this.#problems], slowestMs: this.#slowestMs }
     this.#problems.clear()
     this.#slowestMs = 0
