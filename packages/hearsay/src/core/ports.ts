@@ -247,6 +247,8 @@ export interface ViewRegister extends Pick<QuorumLease, 'cluster'> {
   read(ring: string): ViewRecord | undefined
   /** Returns whether an operator or a platform has declared a missing machine gone, with its copies from some view. */
   isGivenUp(machine: number, view: number): boolean
+  /** Returns how long the voters have not heard from a process, in milliseconds. */
+  silentMs(instance: number): number
 }
 
 /** A member's location, as set by its `region` and `zone` options. An unset field is the empty string. */

@@ -20,6 +20,7 @@ import { SocketHost } from './socket-host.ts'
 /** Warning codes. Each one means that the node cannot be in its cluster, or use its data, without an operator's help. */
 const CODES = [
   'ERR_NO_SEED',
+  'ERR_NO_QUORUM',
   'ERR_JOIN_REFUSED',
   'ERR_NAME_CONFLICT',
   'ERR_NAME_LOST',

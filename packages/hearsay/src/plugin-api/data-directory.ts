@@ -42,8 +42,10 @@ export interface DataDirectory {
   open(): Promise<void>
   /** Returns an id that the running processes of the directory share, or an empty string. */
   group(): string
-  /** Returns the number that this process alone has in the directory, or undefined if it has not registered. */
+  /** Returns the number that this process alone has in the directory, or undefined if it has none yet. */
   slot(): number | undefined
+  /** Returns whether the other processes can tell when this one exits. A full disk prevents that. */
+  isRegistered(): boolean
   /** Resolves once this process has tried to register. The result is undefined if the directory has no identity. */
   identity(): Promise<DirectoryIdentity | undefined>
   /** Returns whether the directory has been removed or replaced since this process read its identity. */
@@ -64,6 +66,7 @@ export const dataDirectory: Plugin<DataDirectory> = {
         open: none,
         group: () => '',
         slot: () => undefined,
+        isRegistered: () => false,
         identity: none,
         isRemoved: () => false,
         running: none,
@@ -101,7 +104,8 @@ export const dataDirectory: Plugin<DataDirectory> = {
     return {
       open: () => admitted,
       group: () => registry.group,
-      slot: () => (registry.isRegistered ? registry.slot : undefined),
+      slot: () => (registry.hasLock ? registry.slot : undefined),
+      isRegistered: () => registry.isRegistered,
       async identity() {
         await registry.tried
         machine ??= readMachine(context, folder)
@@ -179,10 +183,14 @@ class ProcessRegistry implements StartGate {
     return { isAddressNew }
   }
 
+  get hasLock(): boolean {
+    return this.#lock !== undefined
+  }
+
   async running(): Promise<Set<number> | undefined> {
     const { host, node } = this.#context
     const own = readJson(host.files, `${this.#folder}/${this.slot}.address`, {}) as Partial<Registration>
-    if (own.instance !== node.instance) return undefined
+    if (this.isRegistered ? own.instance !== node.instance : !this.hasLock) return undefined
     return new Set([node, ...(await this.#others())].map(({ instance }) => Number.parseInt(instance, 16)))
   }
 

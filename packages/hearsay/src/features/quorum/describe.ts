@@ -2,7 +2,7 @@ import { escapeForTerminal } from 'hearsay-common'
 import type { Finding } from '../../transport/ports.ts'
 import type { QuorumVoter } from './api.ts'
 import type { QuorumLayer } from './protocol/quorum-layer.ts'
-import { isMajority } from './protocol/roster.ts'
+import { isMajority, type Machine } from './protocol/roster.ts'
 
 /** Explains the command that gives missing machines up. */
 export const TAKE_OVER = 'run "hearsay take-over" or call node.quorum.takeOver()'
@@ -12,11 +12,11 @@ const ADD_WITNESS = 'start "hearsay witness" on a third machine'
 export type Problem = Pick<Finding, 'code' | 'message' | 'advice'>
 
 /** Describes the voters. @param own - The machine of this node. */
-export function describeVoters({ ledger: { roster }, peers }: QuorumLayer, own: number | undefined): QuorumVoter[] {
+export function describeVoters({ ledger: { roster }, peers }: QuorumLayer, own: Machine | undefined): QuorumVoter[] {
   const { voters } = roster
-  const live = new Set(voters.flatMap(({ id }) => (id === own || peers.on(id).length > 0 ? id : [])))
+  const live = new Set(voters.flatMap(({ id }) => (id === own?.id || peers.on(id).length > 0 ? id : [])))
   return voters.map((voter, i) => {
-    const { name, host } = peers.on(voter.id)[0]?.status.machine ?? voter
+    const { name, host } = voter.id === own?.id ? own : (peers.on(voter.id)[0]?.status.machine ?? voter)
     const breaksTies = voters.length === 2 && i === 0
     const rest = new Set([...live].filter((id) => id !== voter.id))
     const isCritical = live.has(voter.id) && (voters.length === 2 ? breaksTies : !isMajority(roster, rest))
@@ -30,15 +30,16 @@ export function describeTie([first, second]: readonly QuorumVoter[]): string {
   return `of these two machines, ${first?.host} breaks ties: ${effect}; to survive the loss of either, ${ADD_WITNESS}`
 }
 
-/** Explains why a node does not reach a quorum of some voters. */
-export function describeMissing(voters: readonly QuorumVoter[]): Problem {
+/** Explains why a node does not reach a quorum of some voters. @param own - Its name. */
+export function describeMissing(voters: readonly QuorumVoter[], own: string): Problem {
   const missing = voters.filter(({ isLive }) => !isLive)
-  const names = listVoters(missing.length > 0 ? missing : voters)
-  const problem = missing.length > 0 ? `it cannot reach ${names}` : `too few of the voters answer: ${names}`
+  const names = listVoters(missing.length > 0 ? missing : voters.filter(({ name }) => name !== own))
+  if (names === '')
+    return { code: 'ERR_NO_QUORUM', message: 'this node cannot store its vote', advice: 'repair its disk' }
   const witness = voters.length <= 2 ? `; so that this needs no operator next time, ${ADD_WITNESS}` : ''
   return {
     code: 'ERR_NO_QUORUM',
-    message: `this node has no quorum, because ${problem}, which may have newer data`,
+    message: `this node has no quorum, because it cannot reach ${names}, which may have newer data`,
     advice: `start the missing machines, or repair the network; if they are dead, ${TAKE_OVER}${witness}`,
   }
 }

@@ -45,8 +45,12 @@ export class Listing {
   /** Whether this group may serve, because no other can have taken it for gone. */
   get isValid(): boolean {
     if (!this.isListed || this.#context.host.elapsed() - this.#validFrom < LISTING.validMs) return true
-    const isInDoubt = (machine: Machine): boolean => !this.isDelisted(machine) && this.#owner.mayRun(machine)
-    return this.#pausedAt < this.#validFrom && !this.#owner.missing().some(isInDoubt)
+    return this.#pausedAt < this.#validFrom && !this.isInDoubt
+  }
+
+  /** Whether a missing machine may still be running, and may take this group for gone. */
+  get isInDoubt(): boolean {
+    return this.isListed && this.#owner.missing().some((one) => !this.isDelisted(one) && this.#owner.mayRun(one))
   }
 
   isDelisted({ id }: Pick<Machine, 'id'>): boolean {

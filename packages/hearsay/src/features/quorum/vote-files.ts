@@ -14,7 +14,7 @@ const REGIONS = 4
 const MIN_REGION_BYTES = 4096
 /** A region starts with a checksum of its content, the version, the length, and the number of the write. */
 const HEADER = { version: 4, length: 8, sequence: 12, bytes: 20 } as const
-/** `writer` is an instance. `absorbed` has the checksums of the last contents of exited processes, which the ledger includes. */
+/** `writer` is a registered instance, or 0. `absorbed` has the checksums of the last contents of exited processes, which the ledger includes. */
 const CONTENT = record({ writer: UINT, absorbed: list(UINT, MAX_HOLDERS), state: LEDGER })
 
 /** The file of this process's slot. */
@@ -66,7 +66,7 @@ export class VoteFiles implements VoteStore {
   }
 
   get hasLock(): boolean {
-    return this.#data.slot() !== undefined
+    return this.#data.isRegistered()
   }
 
   /**
@@ -79,7 +79,9 @@ export class VoteFiles implements VoteStore {
     if (this.#files.statSync(this.#folder) === undefined) return []
     const running = await this.#data.running()
     const all = await this.#collect()
-    this.#absorbed = all.flatMap(({ checksum, writer }) => (running?.has(writer) === false ? checksum : []))
+    this.#absorbed = all.flatMap(({ checksum, writer }) =>
+      running?.has(writer) === false && writer !== 0 ? checksum : [],
+    )
     const absorbed = new Set(all.flatMap((content) => content.absorbed))
     const states = all.flatMap(({ checksum, state }) => (absorbed.has(checksum) ? [] : state))
     // A process of this machine may also have renewed its lease in memory alone, while the disk was failing.
@@ -93,7 +95,11 @@ export class VoteFiles implements VoteStore {
   exchange(state: LedgerState, mustFlush: boolean, onDone: Parameters<VoteStore['exchange']>[2]): void {
     const exchange = async (): Promise<LedgerState[]> => {
       const name = String(this.#data.slot())
-      await this.#write(name, encode(CONTENT, { writer: this.#writer, absorbed: this.#absorbed, state }), mustFlush)
+      await this.#write(
+        name,
+        encode(CONTENT, { writer: this.hasLock ? this.#writer : 0, absorbed: this.#absorbed, state }),
+        mustFlush,
+      )
       const others = await this.#collect(name)
       if (this.#files.statSync(`${this.#folder}/${name}`)?.id === this.#own?.id) return others.map((one) => one.state)
       await this.#closeFile()
@@ -102,6 +108,13 @@ export class VoteFiles implements VoteStore {
     this.#work = exchange()
       .catch(() => (this.#data.isRemoved() ? 'removed' : 'failed'))
       .then((result) => this.#run(() => onDone(result)))
+  }
+
+  read(onRead: (others: readonly LedgerState[]) => void): void {
+    this.#collect(String(this.#data.slot())).then(
+      (others) => this.#run(() => onRead(others.map(({ state }) => state))),
+      () => {},
+    )
   }
 
   async close(): Promise<void> {
@@ -116,7 +129,7 @@ export class VoteFiles implements VoteStore {
   }
 
   async #write(name: string, body: Uint8Array, mustFlush: boolean): Promise<void> {
-    if (!this.hasLock) throw new Error('this process has no slot')
+    if (this.#data.slot() === undefined) throw new Error('this process has no slot')
     const path = `${this.#folder}/${name}`
     const length = HEADER.bytes + body.length
     if (this.#own === undefined && this.#data.isRemoved()) throw new Error('the directory has been removed')

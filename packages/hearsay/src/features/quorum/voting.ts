@@ -57,6 +57,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
   #failure: Problem | undefined
   #cancelCutOff: (() => void) | undefined
   #lastRoster = 0
+  #lastTerm = 0
   #formerVoters: readonly string[] = []
   #isCheckingLocks = false
 
@@ -96,7 +97,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
           onHeard: (peer, other) => liveness.onHeard(peer, other),
           onPause: (ms) => this.#listing.onPause(ms),
           isWatched: (peer) => liveness.isWatched(peer),
-          isAlone: () => swim.layer.liveCount === 1,
+          isAlone: () => swim.layer.liveCount === 1 && !this.#listing.isInDoubt,
           hasHeardAll: () => this.#hasJoined && this.#unheard().length === 0,
           isDelisted: (machine) => this.#listing.isDelisted(machine),
           isListed: () => this.#listing.isValid,
@@ -107,7 +108,10 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
   }
 
   get term(): number {
-    return this.#layer.lease.term
+    const { term } = this.#layer.lease
+    // After a step of the wall clock, no timer tells the layer that the lease has ended.
+    if (term === 0 && this.#lastTerm > 0) this.#context.host.afterCallback(() => this.#update())
+    return (this.#lastTerm = term)
   }
 
   get knowsAllHolders(): boolean {
@@ -156,11 +160,11 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     const canFound = voters.length === 0 && (unheard.length === 0 || !this.#hasJoined)
     if (canFound)
       return { code: 'ERR_NO_QUORUM', message: 'this node has no quorum yet', advice: 'see node.findings()' }
-    return voters.length > 0 ? describeMissing(voters) : describeUnheard(unheard)
+    return voters.length > 0 ? describeMissing(voters, this.#machine.name) : describeUnheard(unheard)
   }
 
   status(): QuorumStatus {
-    const own = this.#role === ROLES.client ? undefined : this.#machine.id
+    const own = this.#role === ROLES.client ? undefined : this.#machine
     return { hasQuorum: this.#role === ROLES.idle || this.hasQuorum, voters: describeVoters(this.#layer, own) }
   }
 
@@ -201,6 +205,11 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     const { takeover } = this.#layer.ledger.roster
     const isTakenOver = takeover !== undefined && view < takeover.below && !takeover.survivors.includes(machine)
     return isTakenOver || this.#listing.isDelisted({ id: machine })
+  }
+
+  silentMs(instance: number): number {
+    const holder = this.#layer.ledger.holders.all.find((one) => one.instance === instance)
+    return holder === undefined ? OUTAGE_MS : holder.lengthMs - holder.remainingMs
   }
 
   /** Adds a listener for changes of the lease, the quorum and the register. */
@@ -286,7 +295,12 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     const { membership } = this.#context
     const { incompatible, neighbors } = this.#mounted.peers
     const silent = membership.liveness.silent.filter(({ name }) => !membership.serf.layer.hasLeft(name))
-    const unknown = silent.filter(({ instance }) => !this.#layer.ledger.holders.hasExited(instance))
+    const delisted = new Set(
+      this.#missing.flatMap((machine) => (this.#listing.isDelisted(machine) ? machine.host : [])),
+    )
+    const unknown = silent.filter(
+      ({ instance, peer }) => !this.#layer.ledger.holders.hasExited(instance) && !delisted.has(membership.hostOf(peer)),
+    )
     const seeds = new Set(membership.seeding.addresses)
     const isDecisive = ({ peer }: SilentMember): boolean =>
       unknown.length > neighbors.length || seeds.has(membership.addressOf(peer))
@@ -306,6 +320,10 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     const wake = (): void => void (node.isClosed || this.#role === ROLES.idle || context.run(() => layer.wake()))
     const onLeaving = (): void => this.#setUnfitness(UNFITNESS.leaving)
     liveness.track()
+    swim.layer.mayGoOnAlone = () => {
+      const { voters } = layer.ledger.roster
+      return voters.length <= 2 && voters[0]?.id === this.machine && layer.lease.term > 0
+    }
     liveness.onExit(() => host.afterCallback(wake))
     swim.on('member-joined', () => context.run(() => layer.onCompany()))
     swim.on('member-suspected', () => this.#machine.isListed && this.#listing.poll())
@@ -459,9 +477,11 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
   /** Tells the operator who breaks ties, when a cluster first grows to two machines. */
   #explainTie(): void {
     const { host, settings } = this.#context
-    const { number, voters } = this.#layer.ledger.roster
+    const { roster } = this.#layer.ledger
+    const { number, voters } = roster
     const [first, second] = voters
-    const hasGrown = this.#lastRoster === 1 && number === 2 && voters.length === 2
+    const hasGrown =
+      this.#lastRoster !== 2 && number === 2 && voters.length === 2 && this.#layer.proposer.decided === roster
     this.#lastRoster = number
     if (!hasGrown || first === undefined || second === undefined || isSameMachine(first, second)) return
     if (voters.some(({ storage }) => storage !== STORAGES.disk)) return

@@ -18,13 +18,15 @@ const DOMAINS = ['host', 'zone'] as const
 export class Isolation implements IsolationRules {
   readonly #context: SwimContext
   readonly #locate: (peer: PeerId) => Locality
+  readonly #mayGoOnAlone: () => boolean
   /** When a message last came from another host, and from another zone. */
   readonly #heardAt = { host: Number.NEGATIVE_INFINITY, zone: Number.NEGATIVE_INFINITY }
   /** When such a message last ended a long silence. */
   readonly #regainedAt = { ...this.#heardAt }
   #own: Locality | undefined
 
-  constructor(context: SwimContext, locate: (peer: PeerId) => Locality) {
+  constructor(context: SwimContext, locate: (peer: PeerId) => Locality, mayGoOnAlone: () => boolean) {
+    this.#mayGoOnAlone = mayGoOnAlone
     this.#context = context
     this.#locate = locate
   }
@@ -60,7 +62,7 @@ export class Isolation implements IsolationRules {
     const now = env.now()
     const isCutOff = (domain: keyof Locality): boolean =>
       this.#isSilent(domain, now) || now - this.#regainedAt[domain] < toleranceMs
-    if (toleranceMs === 0 || !DOMAINS.some(isCutOff)) return false
+    if (toleranceMs === 0 || !DOMAINS.some(isCutOff) || this.#mayGoOnAlone()) return false
     const live = [...table.rows()].filter((other) => table.isLive(other)) // a new node has proven none of them
     const others = live.map((other) => this.#locate(table.peer(other))).filter(({ host }) => host !== this.#self.host)
     const zones = new Set(others.map(({ zone }) => zone))

@@ -109,6 +109,7 @@ export interface SwimIdentity {
  * const swim = new Swim(env, swimOptions('lan'), { node: 'web-1' })
  */
 export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckPayloads {
+  mayGoOnAlone: () => boolean = () => false
   readonly #context: SwimContext
   readonly #gossip: Gossiper
   readonly #notifier: SuspectNotifier
@@ -173,7 +174,8 @@ export class Swim implements Layer<SwimMessage>, Membership, SuspicionSink, AckP
     this.#prober.randomSequence = identity.admission?.secureRandom
     this.#admission = identity.admission && this.#createAdmission()
     this.#context.admission = this.#admission
-    this.#context.isolation = identity.locate && new Isolation(this.#context, identity.locate)
+    this.#context.isolation =
+      identity.locate && new Isolation(this.#context, identity.locate, () => this.mayGoOnAlone())
     if (identity.isHearsay && options.pauseToleranceMs > 0)
       this.#context.schedule = new ProbeSchedule(this.#context, identity.isHearsay)
   }

@@ -9,7 +9,7 @@ const STORED: Vote = { isDurable: true, siblings: [] }
 
 /** The ledgers of a machine's processes, in its data directory. */
 export interface VoteStore {
-  /** Whether this process holds a lock in the directory. */
+  /** Whether the other processes of the directory can tell when this one exits. */
   readonly hasLock: boolean
   /**
    * Writes this process's ledger, and then reads those that the other processes have changed.
@@ -20,12 +20,15 @@ export interface VoteStore {
     mustFlush: boolean,
     onDone: (result: readonly LedgerState[] | 'removed' | 'failed') => void,
   ): void
+  /** Only reads the ledgers that the other processes have changed. It does not call back if that fails. */
+  read(onRead: (others: readonly LedgerState[]) => void): void
 }
 
 interface Waiting {
   readonly since: number
   readonly answer: (vote: Vote) => void
   isAnswered: boolean
+  isStored: boolean
 }
 
 /** Makes this process's answers count for its whole machine. One write is on its way at a time. See README.md. */
@@ -66,7 +69,7 @@ export class Acceptor {
   /** Stores the ledger as it is now, and then answers. If the disk is slow, it answers twice: first from memory. */
   afterStored(answer: (vote: Vote) => void): void {
     if (this.store === undefined) return answer(STORED)
-    const waiting = { since: this.#context.env.now(), answer, isAnswered: false }
+    const waiting = { since: this.#context.env.now(), answer, isAnswered: false, isStored: false }
     if (this.#next.push(waiting) > MAX_WAITING) this.#next.shift()
     if (this.#writing === undefined) this.#write(this.store)
     else if (waiting.since - this.#behindSince >= PATIENCE.answerMs) this.#answerFromMemory([waiting], false)
@@ -93,6 +96,7 @@ export class Acceptor {
         const kept = [...active].filter((one) => mustFlush || this.#flushed.active.has(one))
         this.#flushed = { digest, active: new Set(kept) }
         for (const theirs of result) this.#merge(theirs)
+        for (const waiting of batch) waiting.isStored = true
         for (const { answer } of batch) answer(STORED)
       }
       this.#writing = undefined
@@ -104,10 +108,14 @@ export class Acceptor {
     const { ledger, peers } = this.#context
     const { id } = this.#context.self().machine
     const siblings = [...new Set([...ledger.holders.on(id), ...peers.on(id)].map(({ instance }) => instance))]
-    for (const waiting of batch.filter(({ isAnswered }) => isDurable || !isAnswered)) {
-      waiting.isAnswered = true
-      // The processes that start later know of this one only from its file.
-      if (isDurable || this.#flushed.digest !== -1) waiting.answer({ isDurable, siblings })
+    const open = batch.filter(({ isAnswered }) => isDurable || !isAnswered)
+    const respond = (others: readonly LedgerState[]): void => {
+      for (const theirs of others) this.#merge(theirs)
+      for (const { answer, isStored } of open) if (!isStored) answer({ isDurable, siblings })
     }
+    for (const waiting of open) waiting.isAnswered = true
+    if (isDurable) respond([])
+    // The processes that start later know of this one only from its file, and this one knows of exited ones from theirs.
+    else if (this.#flushed.digest !== -1 && open.length > 0) this.store?.read(respond)
   }
 }

@@ -22,7 +22,7 @@ export interface QuorumOwner {
   onPause(ms: number): void
   /** Returns whether the exit of a peer would be proven at once. */
   isWatched(peer: PeerId): boolean
-  /** Returns whether the member list has no other live node, of any kind. */
+  /** Returns whether the member list has no other live node, of any kind, and no other may take this one for gone. */
   isAlone(): boolean
   /** Returns whether no cluster can be hiding among the seeds, or among the silent members. */
   hasHeardAll(): boolean

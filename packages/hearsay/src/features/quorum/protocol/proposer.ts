@@ -2,7 +2,7 @@ import { randomFloat } from 'hearsay-common'
 import type { Ballot } from '../../../core/ports.ts'
 import type { QuorumContext } from './context.ts'
 import type { Lease } from './lease.ts'
-import { compareBallots } from './ledger.ts'
+import { compareBallots, type Ledger } from './ledger.ts'
 import { ROLES, type Status, UNFITNESS } from './messages.ts'
 import {
   type Candidate,
@@ -18,6 +18,7 @@ import type { Round } from './round.ts'
 
 /** The delay per process that should propose before this one, up to three, and the wait for another process's ballot. */
 const DELAY = { rankMs: 100, rivalMs: 250 } as const
+const MAX_RIVAL_DELAYS = 4
 /** A newcomer votes after this time even if its exit could not be proven, in milliseconds. */
 const UNWATCHED_MS = 2000
 /** How far a takeover raises the numbers of rosters and views. No machine that went on alone has used that many. */
@@ -40,6 +41,8 @@ type Authority = 'quorum' | 'founding' | 'gone' | 'vanished' | 'operator'
 export class Proposer {
   /** Set while an operator wants the live members to found a cluster, or to take the missing members' place. */
   order: 'found' | 'take over' | undefined
+  /** The last roster that this process has decided. */
+  decided: Roster | undefined
   readonly #context: QuorumContext
   readonly #lease: Lease
   readonly #zone: string
@@ -47,7 +50,8 @@ export class Proposer {
     | { readonly roster: Roster; readonly ballot: Ballot; readonly fromRound: number; readonly value?: Roster }
     | undefined
   #dueAt = Number.POSITIVE_INFINITY
-  #lastBallot: Ballot | undefined
+  /** What this process has last seen of another one's attempt. */
+  #last: Partial<Pick<Ledger, 'promised' | 'accepted'>> = {}
   /** The voters whose processes all exited while this process had its lease, and that have not been heard since. */
   readonly #exitedInTime = new Set<number>()
 
@@ -111,15 +115,20 @@ export class Proposer {
     const isOutdated = attempt?.roster !== ledger.roster || compareBallots(attempt.ballot, ledger.promised) !== 0
     const isWanted = this.#isWanted
     if (isOutdated || !isWanted) this.#attempt = undefined
+    if (this.#last.promised !== undefined && ledger.promised.number === 0) this.#dueAt = Number.POSITIVE_INFINITY
     if (!isWanted) this.#dueAt = Number.POSITIVE_INFINITY
     if (!isWanted || this.#attempt !== undefined) return false
     const rank = peers.known.filter(({ instance, status }) => status.role === ROLES.member && instance < owner.instance)
-    this.#dueAt = Math.min(this.#dueAt, now + DELAY.rankMs * Math.min(3, rank.length))
-    if (ledger.promised.number > 0 && ledger.promised !== this.#lastBallot)
-      this.#dueAt = now + DELAY.rivalMs * (1 + randomFloat(() => env.random()))
-    this.#lastBallot = ledger.promised
+    const { promised, accepted } = ledger
+    const isRival = promised.number > 0 && promised.digest !== owner.instance
+    if (isRival && (promised !== this.#last.promised || accepted !== this.#last.accepted)) {
+      // The more ballots have failed, the slower the disks or the network must be.
+      const delayMs = DELAY.rivalMs * Math.min(promised.number, MAX_RIVAL_DELAYS)
+      this.#dueAt = now + delayMs * (1 + randomFloat(() => env.random()))
+    } else if (this.#dueAt === Number.POSITIVE_INFINITY) this.#dueAt = now + DELAY.rankMs * Math.min(3, rank.length)
+    this.#last = promised.number > 0 ? { promised, accepted } : {}
     if (now < this.#dueAt) return false
-    const ballot = (this.#lastBallot = { number: ledger.promised.number + 1, digest: owner.instance })
+    const ballot = { number: promised.number + 1, digest: owner.instance }
     ledger.promise(ballot)
     this.#attempt = { roster: ledger.roster, ballot, fromRound: round }
     this.#dueAt = Number.POSITIVE_INFINITY
@@ -135,7 +144,10 @@ export class Proposer {
     const { id } = this.#context.self().machine
     const authority = this.#authority(round.machines(id))
     if (authority === undefined) return false
-    const isUnanimous = peers.live.every(({ instance }) => round.responders.has(instance))
+    const isUnanimous = peers.live.every(
+      ({ instance, status }) =>
+        round.responders.has(instance) || (status?.role === ROLES.client && status.cluster === ledger.roster.id),
+    )
     const durable = round.machines(id, ({ isDurable }) => isDurable)
     const isStored =
       authority === 'quorum'
@@ -145,7 +157,7 @@ export class Proposer {
     if (attempt.value !== undefined) {
       if (authority === 'operator' && attempt.value.takeover?.below === attempt.value.floor)
         this.order = attempt.value.floor > ledger.roster.floor ? undefined : this.order
-      ledger.decide(attempt.value)
+      ledger.decide((this.decided = attempt.value))
       this.#attempt = undefined
       return true
     }
@@ -238,7 +250,8 @@ export class Proposer {
     const views = Array.from(ledger.views.values(), ({ promised }) => promised.number)
     const floor = views.reduce((max, next) => Math.max(max, next), Math.max(seconds, roster.floor)) + JUMP.views
     // A cluster with disks prevails over one without, and otherwise the older one.
-    const newId = (machine.storage === STORAGES.memory ? ID.inMemory : 0) + seconds * ID.second + (env.random() % ID.second)
+    const newId =
+      (machine.storage === STORAGES.memory ? ID.inMemory : 0) + seconds * ID.second + (env.random() % ID.second)
     const isOrdered = this.order === 'take over'
     const takeover = isOrdered ? { below: floor, survivors: [...this.#liveMachines] } : roster.takeover
     if (isOrdered && authority === 'founding') this.order = undefined

@@ -362,7 +362,9 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     const { ledger, lease, proposer } = this
     const { machine } = this.#self
     if (this.#rounds.some(({ roster }) => roster !== ledger.roster)) this.#requireFullRound()
+    const hadRounds = this.#rounds.length > 0
     this.#rounds = this.#rounds.filter((round) => round.roster === ledger.roster && lease.remainingOf(round) > 0)
+    const isEmptied = hadRounds && this.#rounds.length === 0
     this.#isAnswered = false
     for (const round of this.#rounds) this.#evaluate(round)
     if (ledger.holders.exits !== this.#exits) this.#requireFullRound() // the other members may lack the proof
@@ -374,11 +376,16 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     const others = ledger.holders.on(machine.id).filter(({ instance }) => instance !== this.#owner.instance)
     const isSole = ledger.roster.voters.length === 1 && ledger.mayVote(machine.id) && others.length === 0
     const isIdle = !isOpen && !this.#isRoundDue && lease.knowsAllHolders
-    const mayStand = isSole && this.#claim === 'wanted' && this.#owner.isAlone() && this.peers.byId.size === 0
+    const mayStand =
+      isSole &&
+      this.#claim === 'wanted' &&
+      this.#acceptor.store?.hasLock !== false &&
+      this.peers.byId.size === 0 &&
+      this.#owner.isAlone()
     if (isIdle && mayStand && this.#isEndless) return lease.stand(true)
     lease.stand(false)
     const isRetryDue = now >= this.#retryAt && (isOpen || needsCensus)
-    const isRenewalDue = now >= this.#renewAt
+    const isRenewalDue = now >= this.#renewAt || (isEmptied && lease.remainingMs <= 0)
     if (this.#isRoundDue || isRenewalDue || (isRetryDue && (!isOpen || last === undefined))) {
       if (this.#isRoundDue || !isRetryDue) this.#retryMs = RETRY.minMs
       if (others.some(({ instance, hasLock }) => hasLock && !this.peers.isLive(instance)))

@@ -179,7 +179,7 @@ export class Recovery {
     const { env, owner, history } = this.#replica
     const now = env.now()
     const deadlineOf = ({ id, instance }: ViewMember): number =>
-      this.#deadlines.get(id) ?? now + OUTAGE_MS - owner.silentMs(instance)
+      this.#deadlines.get(id) ?? now + OUTAGE_MS - (owner.register ?? owner).silentMs(instance)
     const silent = members.filter(({ id }) => !history.timedOut.has(id))
     this.#deadlines = new Map(silent.map((member) => [member.id, deadlineOf(member)]))
     this.awaited = members
