@@ -159,6 +159,7 @@ export abstract class BaseRing<
       const problem = shards === 0 ? 'has not confirmed a change' : `has not handed over ${shards} shard(s)`
       return `${nameOf(this.plugin, peer)} ${problem}`
     })
+    if (this.#lacksMajority() && !ownership.hasJoined) waits.push('the node has not joined its cluster')
     if (this.#lacksMajority()) waits.push(this.context.describeNoQuorum())
     else if (!hasVote()) waits.push('this node has no vote yet')
     else if (ownership.isReady && !this.hasKeys) waits.push('the members are still moving keys')
