@@ -1,10 +1,11 @@
 /** A full map makes room for sessions and cached values, and harms the fewest users in doing so. */
 import session from 'express-session'
 import { describe, expect, it, vi } from 'vitest'
-import { KEYS, type MapCluster, type Member, start } from '../../../../test/features/sharded-map/cluster.ts'
+import { AVAILABLE, KEYS, type MapCluster, type Member, start } from '../../../../test/features/sharded-map/cluster.ts'
 import { runScaleDown, smallHeap } from '../../../../test/features/sharded-map/scale-downs.ts'
 import { shardOf } from '../features/sharded-map/protocol/shards.ts'
 import { ShardCopy } from '../features/sharded-map/protocol/shard-copy.ts'
+import type { ShardedMapOptions } from '../plugins.ts'
 import { SessionStore } from './express-session/index.ts'
 import { KeyvStore } from './keyv/index.ts'
 
@@ -60,8 +61,8 @@ class Site {
   }
 }
 
-const openSite = async (size: number): Promise<Site> =>
-  new Site(await start(size, { maxBytes: MAX_BYTES }, 1, { latency: 0.5 }))
+const openSite = async (size: number, options: ShardedMapOptions = {}): Promise<Site> =>
+  new Site(await start(size, { ...options, maxBytes: MAX_BYTES }, 1, { latency: 0.5 }))
 
 describe.each([1, 2, 3])('a full map of sessions on %i servers', (size) => {
   // regression: one-client-blocks-all-logins-for-a-day, crawlers-take-a-fastify-site-down, rotating-session-ids-fills-the-map
@@ -124,7 +125,7 @@ describe.each([1, 2, 3])('a full map of sessions on %i servers', (size) => {
     const load = async (id: string) => store.createSession({} as never, (await store.get(id)) as session.SessionData)
     const [out, evicted] = await net.settle(Promise.all([load('out'), load('evicted')]))
     await net.settle(site.next.destroy('out'))
-    await net.fastForward(IDLE_MS)
+    await net.advance(IDLE_MS) // a skip would end the leases, and copies that move count as just used
     await site.flood(400, true)
     await net.settle(store.set('out', sessionOf()))
     for (const [id, running] of Object.entries({ out, evicted }))
@@ -265,7 +266,7 @@ describe('a full map of sessions', () => {
   })
 
   it('lets no member that was paused through many deploys bring an evicted session or a logout back', async () => {
-    const site = await openSite(2)
+    const site = await openSite(2, AVAILABLE)
     const { net, members, add } = site.cluster
     const ids: string[] = []
     for (let i = 0; ids.length < 4; i++) if (shardOf(`id-${i}`) === 0) ids.push(`id-${i}`)

@@ -2,7 +2,7 @@
 import session from 'express-session'
 import { Keyv } from 'keyv'
 import { describe, expect, it } from 'vitest'
-import { KEYS, type Member, start } from '../../../../test/features/sharded-map/cluster.ts'
+import { AVAILABLE, KEYS, type Member, start } from '../../../../test/features/sharded-map/cluster.ts'
 import { shardOf } from '../features/sharded-map/protocol/shards.ts'
 import { decodeStructured, encodeStructured } from '../plugin-api.ts'
 import { shardedMap } from '../plugins.ts'
@@ -275,6 +275,7 @@ describe('a slow server', () => {
     const store = new SessionStore(members[1].map)
     await all((key) => store.set(key, lasting(HOUR_MS)))
     await net.fastForward(HOUR_MS / 2)
+    await net.advance(2000) // the skip has ended the leases
     net.block(members[0].node, 3000)
     for (const key of KEYS) void store.set(key, lasting(HOUR_MS))
     for (let round = 0; round < 3; round++) {
@@ -582,7 +583,7 @@ describe('a session that is used shortly before its end', () => {
   const short = (): object => ({ cookie: { originalMaxAge: 60_000 } })
 
   it('lasts, although the other side of a partition has seen it end', async () => {
-    const { net, members } = await start(2)
+    const { net, members } = await start(2, AVAILABLE)
     const [here, there] = [new SessionStore(members[0].map), new SessionStore(members[1].map)]
     await net.settle(here.set('id', short()))
     const heal = net.partition([members[0].node], [members[1].node])

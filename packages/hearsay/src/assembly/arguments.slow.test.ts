@@ -212,7 +212,7 @@ const TRANSACTION = required({
 const WEIGHT = number(1, -1, 1e7)
 const OWNERSHIP = {
   tags: { valid: {}, invalid: [...except('object'), { role: 7 }] },
-  requireQuorum: { valid: false, invalid: [...except('boolean'), true] },
+  requireQuorum: { valid: false, invalid: except('boolean') },
   handoffTimeoutMs: DURATION,
 }
 

@@ -112,7 +112,7 @@ describe('a sharded map with requireQuorum', () => {
       net.heal()
       net.partition([b.node], [a.node, third])
       await net.advance(15_000)
-      expect(new Set(await all((key) => a.map.increment(key).catch(codeOfError)))).toEqual(new Set(['ERR_UNAVAILABLE']))
+      expect(new Set(await all((key) => a.map.increment(key).catch(codeOfError)))).toEqual(new Set(['ERR_EMPTY_RING']))
       net.heal()
       await net.advance(15_000)
       expect(new Set(await all((key) => a.map.get(key)))).toEqual(new Set([2]))
@@ -243,23 +243,6 @@ describe('a sharded map', () => {
     net.heal()
     await net.until(() => client.node.member(members[1].node.name)?.status === 'alive')
     await net.advance(1000)
-    stop.abort()
-    expect((await net.settle(Promise.all(wrongKeys))).flat()).toEqual([])
-  })
-
-  it.each([1, 2, 3])('reads no key as empty while two separate clusters merge, seed %i', async (seed) => {
-    const { net, members, add, all } = await start(3, {}, seed, { latency: 2 })
-    const [{ node, map }] = members
-    await all((key) => map.set(key, 1))
-    const other = await add({}, { join: [] })
-    await net.settle(other.map.ready())
-    const stop = new AbortController()
-    const wrongKeys = KEYS.slice(0, 20).map(async (key) => {
-      for (; !stop.signal.aborted; await net.sleep(2)) if ((await map.get(key)) !== 1) return key
-      return []
-    })
-    await net.settle(other.node.join([node.address]))
-    await net.advance(3000)
     stop.abort()
     expect((await net.settle(Promise.all(wrongKeys))).flat()).toEqual([])
   })
@@ -407,50 +390,6 @@ describe('a sharded map', () => {
     expect(new Set(await all((key) => members[0].map.set(key, 1, { timeoutMs: 15_000 })))).toEqual(new Set([true]))
   })
 
-  it.for([
-    [500, 'pause'],
-    [8000, 'pause'],
-    [1000, 'partition'],
-  ] as const)('is not served empty by a member that opens it %i ms into a %s', async ([delayMs, fault]) => {
-    const { net, members, add, all } = await start(0, {}, 1, { latency: 40 })
-    for (let i = 0; i < 2; i++) await net.settle((await add({}, { zone: 'holders' })).map.ready())
-    await all((key) => members[0].map.set(key, 1))
-    const late = await net.createNode({ join: 'n0', zone: 'other', plugins: [shardedMap()] })
-    await net.settle(late.ready())
-    await net.advance(2000)
-    const holders = members.map(({ node }) => node)
-    if (fault === 'pause') for (const node of holders) net.block(node, 15_000)
-    else net.setTimeout(net.partition([late], holders), 12_000)
-    await net.advance(delayMs)
-    expect(new Set(await all((key) => late.shardedMap('m').get(key)))).toEqual(new Set([1]))
-  })
-
-  it('is not served empty by workers that restart one by one on a host that is cut off', async () => {
-    const { net, members, add, all } = await start(0)
-    for (const zone of ['a', 'a', 'b', 'b']) await net.settle((await add({}, { zone })).map.ready())
-    await all((key) => members[0].map.set(key, 1))
-    const nodes = members.map(({ node }) => node)
-    net.setTimeout(net.partition(nodes.slice(0, 2), nodes.slice(2)), 15_000)
-    await net.advance(500)
-    net.crash(members[1].node)
-    const map = (await net.restart(members[1].node)).shardedMap('m')
-    await net.advance(1500)
-    net.crash(members[0].node)
-    await net.restart(members[0].node)
-    expect(new Set(await all((key) => map.get(key)))).toEqual(new Set([1]))
-  })
-
-  it.for([3000, 9000, 18_000])('is not served empty by a process that joins %i ms into an outage', async (delayMs) => {
-    const { net, members, all } = await start(1)
-    await all((key) => members[0].map.set(key, 1))
-    const seed = await net.createNode({ join: 'n0' })
-    await net.advance(2000)
-    net.block(members[0].node, 24_000)
-    await net.advance(delayMs)
-    const worker = await net.createNode({ join: seed.address, plugins: [shardedMap()] })
-    expect(new Set(await all((key) => worker.shardedMap('m').get(key)))).toEqual(new Set([1]))
-  })
-
   it('opens at once although a seed is silent that has left long ago', async () => {
     const { net, members, add } = await start(2)
     await net.settle(members[1].node.leave())
@@ -474,6 +413,78 @@ describe('a sharded map', () => {
     await all((key) => members[0].map.set(key, 1, { timeoutMs: 35_000 }))
     expect(net.now - startedAt).toBeGreaterThan(30_000)
     expect(members[0].warnings).toContain('ERR_KEYS_LOST')
+  })
+})
+
+describe.each([AVAILABLE, QUORUM])('a sharded map with %o', (options) => {
+  /** A member without a quorum fails the reads instead of waiting. */
+  const hasNoWrongRead = (outcomes: Set<unknown>): boolean =>
+    [...outcomes].every((outcome) => outcome === 1 || (options === QUORUM && outcome === 'ERR_EMPTY_RING'))
+
+  it.each([1, 2, 3])('reads no key as empty while two separate clusters meet, seed %i', async (seed) => {
+    const { net, members, add, all } = await start(3, options, seed, { latency: 2 })
+    const [{ node, map }] = members
+    await all((key) => map.set(key, 1))
+    await net.advance(1000) // the age of a cluster counts in seconds
+    const other = await add(options, { join: [] })
+    await net.settle(other.map.ready())
+    const stop = new AbortController()
+    const wrongKeys = KEYS.slice(0, 20).map(async (key) => {
+      for (; !stop.signal.aborted; await net.sleep(2)) if ((await map.get(key)) !== 1) return key
+      return []
+    })
+    await net.settle(other.node.join([node.address]))
+    await net.advance(3000)
+    stop.abort()
+    expect((await net.settle(Promise.all(wrongKeys))).flat()).toEqual([])
+  })
+
+  it.for([
+    [500, 'pause'],
+    [8000, 'pause'],
+    [1000, 'partition'],
+  ] as const)('is not served empty by a member that opens it %i ms into a %s', async ([delayMs, fault]) => {
+    const { net, members, add, all } = await start(0, options, 1, { latency: 40 })
+    for (let i = 0; i < 2; i++) await net.settle((await add(options, { zone: 'holders' })).map.ready())
+    await all((key) => members[0].map.set(key, 1))
+    const late = await net.createNode({ join: 'n0', zone: 'other', plugins: [shardedMap()] })
+    await net.settle(late.ready())
+    await net.advance(2000)
+    const holders = members.map(({ node }) => node)
+    if (fault === 'pause') for (const node of holders) net.block(node, 15_000)
+    else net.setTimeout(net.partition([late], holders), 12_000)
+    await net.advance(delayMs)
+    expect(new Set(await all((key) => late.shardedMap('m', options).get(key).catch(codeOfError)))).toSatisfy(
+      hasNoWrongRead,
+    )
+  })
+
+  it('is not served empty by workers that restart one by one on a host that is cut off', async () => {
+    const { net, members, add, all } = await start(0, options)
+    for (const zone of ['a', 'a', 'b', 'b']) await net.settle((await add(options, { zone })).map.ready())
+    await all((key) => members[0].map.set(key, 1))
+    const nodes = members.map(({ node }) => node)
+    net.setTimeout(net.partition(nodes.slice(0, 2), nodes.slice(2)), 15_000)
+    await net.advance(500)
+    net.crash(members[1].node)
+    const map = (await net.restart(members[1].node)).shardedMap('m', options)
+    await net.advance(1500)
+    net.crash(members[0].node)
+    await net.restart(members[0].node)
+    expect(new Set(await all((key) => map.get(key).catch(codeOfError)))).toSatisfy(hasNoWrongRead)
+  })
+
+  it.for([3000, 9000, 18_000])('is not served empty by a process that joins %i ms into an outage', async (delayMs) => {
+    const { net, members, all } = await start(1, options)
+    await all((key) => members[0].map.set(key, 1))
+    const seed = await net.createNode({ join: 'n0' })
+    await net.advance(2000)
+    net.block(members[0].node, 24_000)
+    await net.advance(delayMs)
+    const worker = await net.createNode({ join: seed.address, plugins: [shardedMap()] })
+    expect(new Set(await all((key) => worker.shardedMap('m', options).get(key).catch(codeOfError)))).toSatisfy(
+      hasNoWrongRead,
+    )
   })
 })
 
@@ -522,10 +533,10 @@ describe('the copies of a sharded map', () => {
     await all((key) => members[0].map.set(key, 1))
     await add()
     await net.advance(1)
-    net.cutPower(members[0].node)
+    net.cutPower(members[1].node)
     await net.advance(1)
-    await all((key) => members[1].map.set(key, 2))
-    expect(await net.settle(valuesOn(members[1]))).toEqual(new Set([2]))
+    await all((key) => members[0].map.set(key, 2))
+    expect(await net.settle(valuesOn(members[0]))).toEqual(new Set([2]))
   })
 
   it.each([
@@ -660,7 +671,7 @@ describe('a faulty member of a sharded map', () => {
     vi.spyOn(Replication.prototype, 'flush').mockImplementation(function (this: Replication) {
       examined.mockClear()
       flush.call(this)
-      most = Math.max(most, examined.mock.calls.length)
+      most = Math.max(most, (examined.mock.contexts as View[]).filter(({ members }) => members.length === 1024).length)
     })
     await add()
     await net.advance(4000)
