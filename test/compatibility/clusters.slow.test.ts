@@ -44,3 +44,19 @@ describe.each(recordedVersions())('the data directories of %s', (version) => {
     })
   })
 })
+
+describe.each(recordedVersions().filter((version) => version !== '0.6.0'))('the voters of %s', (version) => {
+  it('are the same after a restart under other names', async () => {
+    const fixtures = readFixture(version, 'clusters.json.gz') as ClusterFixture[]
+    const { disks } = fixtures.find(({ title }) => title === 'a, b, c lost their power') as ClusterFixture
+    const net = virtualNetwork({ plugins: [shardedMap()] })
+    const start = async (name: string, image: DiskImage | undefined) =>
+      net.createNode({ name, join: ['x', 'y'], dataDir: '/data', disk: await restoreDisk(image as DiskImage) })
+    const nodes = [await start('x', disks.get('b')), await start('y', disks.get('c'))]
+    for (const node of nodes) node.shardedMap('shop')
+    await net.until(() => nodes.every((node) => node.quorum.status().voters.length > 0))
+    for (const node of nodes) expect(node.quorum.status().voters.map(({ name }) => name)).toContain('a')
+    await net.settle(Promise.all(nodes.map((node) => node.shardedMap('shop').ready())))
+    expect(nodes[0]?.quorum.status().voters.map(({ name }) => name).sort()).toEqual(['x', 'y'])
+  })
+})

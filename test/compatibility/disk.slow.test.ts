@@ -1,10 +1,11 @@
-import { chmodSync, cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import type { Plugin } from 'hearsay/plugin-api'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { VERSION } from '../../packages/agent/src/version.ts'
+import { crc32 } from '../../packages/hearsay/src/codec/index.ts'
 import * as hearsay from '../../packages/hearsay/src/index.ts'
 import { shardedMap } from '../../packages/hearsay/src/plugins.ts'
 import { fingerprint } from '../../packages/hearsay/src/transport/keyring.ts'
@@ -30,6 +31,13 @@ function unpack(version: string, name: string): string {
     rmSync(join(folder, file))
   }
   return folder
+}
+
+function unpackDataDir(version: string): string {
+  const dataDir = unpack(version, 'map')
+  for (const path of ['.', 'maps', 'processes', 'votes'].map((name) => join(dataDir, name)))
+    if (existsSync(path)) chmodSync(path, 0o700) // Git does not keep the modes
+  return dataDir
 }
 
 describe.each(recordedVersions())('the files of %s', (version) => {
@@ -82,8 +90,7 @@ describe.each(recordedVersions())('the files of %s', (version) => {
   })
 
   it('restore a sharded map', async () => {
-    const dataDir = unpack(version, 'map')
-    for (const name of ['.', 'maps', 'processes']) chmodSync(join(dataDir, name), 0o700) // Git does not keep the modes
+    const dataDir = unpackDataDir(version)
     await using node = await hearsay.createNode({ dataDir, key: CLUSTER_KEY, plugins: [shardedMap()] })
     expect(await node.shardedMap('sessions').get('asha')).toEqual({ cart: ['tea'] })
   })
@@ -162,6 +169,21 @@ describe('the files of the current version', () => {
     writeFileSync(path, text)
     await expect(startAgent(dataDir, identities, false)).rejects.toMatchObject({ code })
     expect(readFileSync(path, 'utf8')).toBe(text)
+  })
+
+  it('give no quorum, and are left unchanged, if the votes have a newer format', async () => {
+    const dataDir = unpackDataDir(VERSION)
+    const path = join(dataDir, 'votes/0')
+    const bytes = readFileSync(path)
+    for (let at = 0; at < bytes.length; at += bytes.length / 4) {
+      const end = at + 20 + bytes.readUInt32LE(at + 8)
+      bytes.writeUInt32LE(2, at + 4)
+      bytes.writeUInt32LE(crc32(bytes.subarray(at + 4, end)) >>> 0, at)
+    }
+    writeFileSync(path, bytes)
+    await using node = await hearsay.createNode({ dataDir, key: CLUSTER_KEY, plugins: [shardedMap()] })
+    await expect(node.shardedMap('sessions').get('asha')).rejects.toThrow('newer version')
+    expect(readFileSync(path)).toEqual(bytes)
   })
 
   it('are refused if the embedded strong store has a newer format, or holds other data', async () => {

@@ -5,6 +5,9 @@ import type { Identities } from './identities.ts'
 import { EXPECTED, type Input, MODES, replaySession } from './sessions.ts'
 import { type WireFixture, wireFormats } from './wire-formats.ts'
 
+/** The protocols of a release that the current version no longer speaks. The changelog must say how to upgrade. */
+const DROPPED: Readonly<Record<string, readonly string[]>> = { '0.6.0': ['partition', 'replication', 'ring'] }
+
 function messagesOf(version: string): WireFixture[] {
   return readFixture(version, 'messages.json') as WireFixture[]
 }
@@ -19,10 +22,21 @@ describe('the wire fixtures of the current version', () => {
 
 describe.each(recordedVersions())('the wire format of %s', (version) => {
   const identities = readFixture(version, 'identities.json') as Identities
+  const isDropped = ({ format }: WireFixture): boolean =>
+    DROPPED[version]?.some((name) => format.startsWith(`${name}.`)) === true
+
+  it('shares no version with the current code in the protocols that were dropped', async () => {
+    const formats = await wireFormats(identities)
+    for (const fixture of messagesOf(version).filter(isDropped)) {
+      const protocol = formats.get(fixture.format)?.protocol
+      if (protocol !== undefined)
+        expect(protocol.minVersion ?? protocol.version, fixture.format).toBeGreaterThan(fixture.version ?? 0)
+    }
+  })
 
   it('decodes to the recorded values, which encode to the same bytes', async () => {
     const formats = await wireFormats(identities)
-    for (const fixture of messagesOf(version)) {
+    for (const fixture of messagesOf(version).filter((one) => !isDropped(one))) {
       const format = formats.get(fixture.format)
       if (format === undefined) throw new Error(`${fixture.format} no longer exists`)
       const { minVersion = format.protocol?.version } = format.protocol ?? {}

@@ -173,6 +173,16 @@ const scenarios: Record<string, Scenario> = {
     await trial.serves([a, b])
   },
 
+  async 'two machines: the one with eight workers has one vote'(trial) {
+    const [a, b] = await trial.servers(['a', 'b'], (name) => (name === 'b' ? { workers: 8 } : {}))
+    await trial.undisturbed([a], WAIT_MS.silence, async () => {
+      trial.isolate(b)
+      await trial.net.advance(20 * SECOND)
+    })
+    await trial.refuses([b])
+    await recover(trial)
+  },
+
   async 'two machines: the survivor restarts at once'(trial) {
     const [a, b] = await trial.servers(['a', 'b'])
     trial.cutPower(b)
