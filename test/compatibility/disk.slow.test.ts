@@ -175,11 +175,8 @@ describe('the files of the current version', () => {
     const dataDir = unpackDataDir(VERSION)
     const path = join(dataDir, 'votes/0')
     const bytes = readFileSync(path)
-    for (let at = 0; at < bytes.length; at += bytes.length / 4) {
-      const end = at + 20 + bytes.readUInt32LE(at + 8)
-      bytes.writeUInt32LE(2, at + 4)
-      bytes.writeUInt32LE(crc32(bytes.subarray(at + 4, end)) >>> 0, at)
-    }
+    bytes.writeUInt32BE(2, 4) // the first region starts with its checksum, its version and its length
+    bytes.writeUInt32BE(crc32(bytes.subarray(4, bytes.readUInt32BE(8))), 0)
     writeFileSync(path, bytes)
     await using node = await hearsay.createNode({ dataDir, key: CLUSTER_KEY, plugins: [shardedMap()] })
     await expect(node.shardedMap('sessions').get('asha')).rejects.toThrow('newer version')

@@ -40,10 +40,17 @@ describe('members that see a member of 0.6.0', () => {
       await net.advance(waitMs)
       for (const map of maps) await expect(net.settle(map.set('a', 1))).rejects.toMatchObject({ code: 'ERR_EMPTY_RING' })
     }
-    expect(runs).toBe(0)
-    for (const node of nodes) expect(node.quorum.status()).toEqual({ hasQuorum: false, voters: [] })
     for (const node of [old, ...nodes])
       expect(node.findings().map(({ code }) => code)).toContain('ERR_PROTOCOL_MISMATCH')
+
+    // A member of 0.6.0 serves again once it hears no new member, so the new members must still wait.
+    net.partition([old], nodes)
+    await net.advance(120_000)
+    for (const map of maps) await expect(net.settle(map.set('a', 1))).rejects.toMatchObject({ code: 'ERR_EMPTY_RING' })
+    for (const node of nodes) expect(node.quorum.status()).toEqual({ hasQuorum: false, voters: [] })
+    expect(runs).toBe(0)
+    net.heal()
+    await net.advance(60_000)
 
     await net.settle(old.leave())
     const upgraded = await net.restart(old, { dataDir, plugins: [shardedMap()] })

@@ -28,7 +28,7 @@ const scenarios: Record<string, Scenario> = {
   async 'a script comes and goes'(trial) {
     const [a, b] = await trial.servers(['a', 'b'])
     await trial.undisturbed([a, b], WAIT_MS.exit, async () => {
-      for (const end of ['stop', 'kill', 'power']) {
+      for (const end of ['power', 'stop', 'kill']) {
         const script = await trial.add(`script-${end}`, SCRIPT)
         await trial.start(script)
         await trial.serves([script], 3 * SECOND)
@@ -37,7 +37,22 @@ const scenarios: Record<string, Scenario> = {
         if (end === 'stop') await trial.stop(script.workers)
         else if (end === 'kill') trial.kill(script.workers)
         else trial.cutPower(script)
+        if (end === 'power') await trial.net.advance(VERDICT_MS)
       }
+      await trial.net.advance(2 * SECOND)
+      trial.kill(a.workers)
+      await trial.net.advance(10 * SECOND)
+    })
+  },
+
+  // Every member that has the map open takes part in a change of owners, so the change waits for the script's verdict.
+  async 'a script loses its power just before a server is killed'(trial) {
+    const [a, b] = await trial.servers(['a', 'b'])
+    const script = await trial.add('script', SCRIPT)
+    await trial.start(script)
+    await trial.serves([script])
+    await trial.undisturbed([b], WAIT_MS.silence, async () => {
+      trial.cutPower(script)
       await trial.net.advance(2 * SECOND)
       trial.kill(a.workers)
       await trial.net.advance(10 * SECOND)
