@@ -130,6 +130,7 @@ async function visitorOptions(flags: VisitFlags, isLocal: boolean): Promise<Agen
 /** Returns the address of the application on this machine. Its own `join` may name only the machines that are down. */
 async function localSeed(): Promise<string> {
   const { settings } = await loadConfig({ flags: {}, environment: process.env })
-  const { host, port } = parseAddress(String(settings.get('bind')?.value ?? '127.0.0.1'), DEFAULT_GOSSIP_PORT)
+  const bind = settings.get('bind')?.value as string | undefined
+  const { host, port } = parseAddress(bind ?? '127.0.0.1', DEFAULT_GOSSIP_PORT)
   return formatHostPort({ '0.0.0.0': '127.0.0.1', '::': '::1' }[host] ?? host, port)
 }

@@ -220,7 +220,7 @@ function checkQuorum({ quorum, reported }: Findings): CheckOutcome[] {
   const distinct = findings.filter((one, i) => findings.findIndex(({ advice }) => advice === one.advice) === i)
   const { message, advice } = warningFor(distinct)
   const problem = [without.length > 0 ? `no quorum on ${list(without)}` : '', message].filter(Boolean).join('; ')
-  const fallback = voters.some(({ isLive }) => !isLive)
+  const fallback = voters.some((voter) => !voter.isLive)
     ? 'Start the missing machines, or repair the network; if they are dead, run "hearsay take-over"'
     : 'This is normal for a few seconds after a start; otherwise run hearsay doctor on that machine'
   return problem === '' ? outcomes : [failed(problem, advice || fallback), ...outcomes]
@@ -229,7 +229,7 @@ function checkQuorum({ quorum, reported }: Findings): CheckOutcome[] {
 function describeVoters(voters: readonly QuorumVoter[]): CheckOutcome {
   const namesOf = (some: readonly QuorumVoter[]): string[] => some.map(nameVoter)
   const all = voters.map((voter) => (voter.isWitness ? 'the witness ' : '') + nameVoter(voter))
-  const missing = voters.filter(({ isLive }) => !isLive)
+  const missing = voters.filter((voter) => !voter.isLive)
   const critical = namesOf(voters.filter(({ isCritical }) => isCritical))
   const risk = critical.length > 0 ? `the loss of ${critical.join(' or ')} would` : 'no single loss would'
   const message = [

@@ -38,16 +38,16 @@ export async function runWitness(flags: WitnessFlags): Promise<void> {
     const advice = 'pass the cluster key with --key-file or HEARSAY_KEY, or set HEARSAY_INSECURE_GOSSIP=yes'
     throw new CliError(startupExitCode(cause.code), cause.code === 'ERR_INSECURE_BIND' ? advice : cause.message)
   })
-  let isStopping = false
-  handleShutdown(node, { server: [], beforeLeave: () => (isStopping = true) })
+  const stopping = new AbortController()
+  handleShutdown(node, { server: [], beforeLeave: () => stopping.abort() })
   let printed = ''
-  while (!node.isClosed && !isStopping) {
+  while (!node.isClosed && !stopping.signal.aborted) {
     const status = describeStatus(node)
     if (status !== printed) process.stdout.write(`${escapeForTerminal(status)}\n`)
     printed = status
     await sleep(POLL_MS)
   }
-  if (!isStopping) throw new CliError(EXIT.failed, 'the witness has stopped: see the log')
+  if (!stopping.signal.aborted) throw new CliError(EXIT.failed, 'the witness has stopped: see the log')
 }
 
 /** Creates the node from the same variables as an application, so that both accept the same settings. */
