@@ -16,32 +16,41 @@ describe.each(recordedVersions())('the data directories of %s', (version) => {
       [0, 90].map((seconds) => ({ order, seconds })),
     )
 
-    it.each(starts)('have every key, and none that is old: $order boot $seconds s apart', async ({ order, seconds }) => {
-      const net = virtualNetwork({ plugins: [shardedMap()] })
-      await net.fastForward(3_600_000)
-      const stopped = await Promise.all([...disks.keys()].map((name) => net.createNode({ name })))
-      for (const node of stopped) net.crash(node)
-      const maps: ShardedMap<string>[] = []
-      const reads: Promise<unknown>[] = []
-      const wrong: string[] = []
-      const check = (key: string, value: string | undefined): unknown =>
-        value === entries.get(key) || wrong.push(`${key} is ${value} with ${maps.length} machines`)
+    it.each(starts)(
+      'have every key, and none that is old: $order boot $seconds s apart',
+      async ({ order, seconds }) => {
+        const net = virtualNetwork({ plugins: [shardedMap()] })
+        await net.fastForward(3_600_000)
+        const stopped = await Promise.all([...disks.keys()].map((name) => net.createNode({ name })))
+        for (const node of stopped) net.crash(node)
+        const maps: ShardedMap<string>[] = []
+        const reads: Promise<unknown>[] = []
+        const wrong: string[] = []
+        const check = (key: string, value: string | undefined): unknown =>
+          value === entries.get(key) || wrong.push(`${key} is ${value} with ${maps.length} machines`)
 
-      for (const name of order) {
-        const options = { join: [...disks.keys()], dataDir: '/data', disk: await restoreDisk(disks.get(name) as DiskImage) }
-        const node = await net.restart(stopped.find((old) => old.name === name) as (typeof stopped)[number], options)
-        const map = node.shardedMap<string>('shop')
-        maps.push(map)
-        for (const waitMs of [0, seconds * 1000]) {
-          await net.advance(maps.length < disks.size ? waitMs : 0)
-          reads.push(Promise.allSettled(KEYS.map((key) => map.get(key).then((value) => check(key, value)))))
+        for (const name of order) {
+          const options = {
+            join: [...disks.keys()],
+            dataDir: '/data',
+            disk: await restoreDisk(disks.get(name) as DiskImage),
+          }
+          const node = await net.restart(stopped.find((old) => old.name === name) as (typeof stopped)[number], options)
+          const map = node.shardedMap<string>('shop')
+          maps.push(map)
+          for (const waitMs of [0, seconds * 1000]) {
+            await net.advance(maps.length < disks.size ? waitMs : 0)
+            reads.push(Promise.allSettled(KEYS.map((key) => map.get(key).then((value) => check(key, value)))))
+          }
         }
-      }
-      await net.settle(Promise.all([...reads, ...maps.map((map) => map.ready())]))
-      expect(wrong).toEqual([])
-      for (const map of maps)
-        expect(await net.settle(Promise.all(KEYS.map((key) => map.get(key))))).toEqual(KEYS.map((key) => entries.get(key)))
-    })
+        await net.settle(Promise.all([...reads, ...maps.map((map) => map.ready())]))
+        expect(wrong).toEqual([])
+        for (const map of maps)
+          expect(await net.settle(Promise.all(KEYS.map((key) => map.get(key))))).toEqual(
+            KEYS.map((key) => entries.get(key)),
+          )
+      },
+    )
   })
 })
 
@@ -57,6 +66,11 @@ describe.each(recordedVersions().filter((version) => version !== '0.6.0'))('the 
     await net.until(() => nodes.every((node) => node.quorum.status().voters.length > 0))
     for (const node of nodes) expect(node.quorum.status().voters.map(({ name }) => name)).toContain('a')
     await net.settle(Promise.all(nodes.map((node) => node.shardedMap('shop').ready())))
-    expect(nodes[0]?.quorum.status().voters.map(({ name }) => name).sort()).toEqual(['x', 'y'])
+    expect(
+      nodes[0]?.quorum
+        .status()
+        .voters.map(({ name }) => name)
+        .sort(),
+    ).toEqual(['x', 'y'])
   })
 })

@@ -125,7 +125,10 @@ export class Trial extends Site {
       this.assertRight()
       assert.equal(errors.length, 2 * KEYS.length, `${state}, and has answered some calls`)
       for (const error of errors)
-        assert.ok(codeOf(error) === 'ERR_EMPTY_RING' && message.test(String(error)), `${state}, and fails with ${error}`)
+        assert.ok(
+          codeOf(error) === 'ERR_EMPTY_RING' && message.test(String(error)),
+          `${state}, and fails with ${error}`,
+        )
       assert.ok(this.net.now - startedAt <= PROMPT_MS, `${state}, and fails after ${this.net.now - startedAt} ms`)
       assert.deepEqual([worker.probes.live().status, worker.probes.ready().status], [200, 503], state)
       assert.ok(

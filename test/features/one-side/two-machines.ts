@@ -77,7 +77,8 @@ const scenarios: Record<string, Scenario> = {
       const paused = a.workers.slice(0, count)
       for (const { node } of paused) trial.net.block(node, 20 * SECOND)
       await trial.net.advance(VERDICT_MS)
-      for (const worker of a.workers.slice(count)) assert.ok(worker.probes.ready().ok, 'a paused worker blocks the vote')
+      for (const worker of a.workers.slice(count))
+        assert.ok(worker.probes.ready().ok, 'a paused worker blocks the vote')
       await trial.net.advance(20 * SECOND - VERDICT_MS)
       await trial.serves([a])
     }
