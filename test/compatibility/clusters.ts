@@ -8,7 +8,7 @@ export const KEYS: readonly string[] = Array.from({ length: 24 }, (_, i) => `key
 /** The contents of a {@link MemoryDisk}, by path. */
 export interface DiskImage {
   readonly files: ReadonlyMap<string, Uint8Array>
-  readonly storages: ReadonlyMap<string, readonly [key: string, record: Uint8Array][]>
+  readonly storages: ReadonlyMap<string, readonly (readonly [key: string, record: Uint8Array])[]>
 }
 
 /** A cluster that has stopped. */
@@ -87,7 +87,7 @@ async function recordCluster({ names, ending, outdated }: Story): Promise<Cluste
 async function imageOf(disk: MemoryDisk): Promise<DiskImage> {
   const mount: DiskMount = disk.mount()
   const files = new Map(disk.list().map((path) => [path, disk.readFile(path) as Uint8Array]))
-  const storages = new Map<string, [string, Uint8Array][]>()
+  const storages = new Map<string, (readonly [string, Uint8Array])[]>()
   const visit = async (path: string): Promise<void> => {
     const names = await mount.files.list(path)
     for (const name of names) await visit(`${path}/${name}`)

@@ -81,6 +81,24 @@ const scenarios: Record<string, Scenario> = {
   },
 }
 
+// Around the end of the lease, the kill may or may not count as proven in time. Either way, no answer may be wrong.
+for (const outageMs of [2000, 4000, 4600, 5200, 6000]) {
+  scenarios[`an outage of ${outageMs} ms ends with a kill of the tie-breaker`] = async (trial) => {
+    const [a, b] = await trial.servers(['a', 'b'])
+    trial.isolate(a)
+    await trial.net.advance(outageMs)
+    trial.kill(a.workers)
+    trial.net.heal()
+    await trial.net.advance(VERDICT_MS)
+    await trial.tryKeys(b.workers[0] as Worker)
+    trial.isolate(a)
+    await trial.start(a)
+    await trial.net.advance(VERDICT_MS)
+    await trial.tryKeys(a.workers[0] as Worker)
+    await recover(trial)
+  }
+}
+
 for (const order of ['ab', 'ba', 'abc', 'cba', 'bca']) {
   for (const delayMs of [SECOND, 2 * MINUTE]) {
     scenarios[`all lose their power, and boot as ${order}, ${delayMs / SECOND} s apart`] = async (trial) => {

@@ -6,7 +6,7 @@ import { Counters, codeOf, KEYS } from './counters.ts'
 import { type Machine, type MachineOptions, Site, type Worker } from './site.ts'
 
 /** How long a call may wait after a process has exited, and after a machine has gone silent. */
-export const WAIT_MS = { exit: SECOND, silence: 8 * SECOND } as const
+export const WAIT_MS = { exit: 1000, silence: 8000 } as const
 /** After this time, a member without a quorum knows it. */
 export const VERDICT_MS: number = 12 * SECOND
 /** What the error of a member that misses some voters must name. */

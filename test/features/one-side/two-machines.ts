@@ -1,5 +1,6 @@
 /** One machine, two machines, and two with a witness. `a` is the older machine, so it breaks ties. */
 import assert from 'node:assert/strict'
+import type { ShardedMap } from '../../../packages/hearsay/src/plugins.ts'
 import { MINUTE, SECOND } from '../../simulation/whole-node/plan.ts'
 import type { Machine, Worker } from './site.ts'
 import { type Scenario, type Trial, VERDICT_MS, WAIT_MS } from './trial.ts'
@@ -182,6 +183,27 @@ const scenarios: Record<string, Scenario> = {
     })
     await trial.refuses([b])
     await recover(trial)
+  },
+
+  async 'two machines with requireQuorum: false: a full list of tombstones forgets the oldest'(trial) {
+    const room = 256
+    const [a, b] = await trial.servers(['a', 'b'], () => ({ map: { requireQuorum: false, maxBytes: room * 1024 } }))
+    const [mapA, mapB] = [a, b].map(({ workers }) => workers[0]?.map) as [ShardedMap<number>, ShardedMap<number>]
+    const keys = ['oldest', 'latest']
+    const { net } = trial
+    await trial.stopLoad()
+    await net.settle(Promise.all(keys.map((key) => mapA.set(key, 1))))
+    trial.isolate(b)
+    await net.advance(40 * SECOND)
+    await net.settle(Promise.all(keys.map((key) => mapB.set(key, 2))))
+    await net.advance(5 * SECOND)
+    await net.settle(mapA.delete('oldest'))
+    for (let i = 0; i < 2 * room * trial.size; i++)
+      await net.settle(mapA.set(`k${i}`, 1).then(() => mapA.delete(`k${i}`)))
+    await net.settle(mapA.delete('latest'))
+    net.heal()
+    await net.advance(MINUTE)
+    assert.deepEqual(await net.settle(Promise.all(keys.map((key) => mapB.get(key)))), [2, undefined])
   },
 
   async 'two machines: the survivor restarts at once'(trial) {

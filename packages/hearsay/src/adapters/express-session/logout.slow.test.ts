@@ -20,7 +20,8 @@ function serverOn(node: HearsayNode<[ReturnType<typeof shardedMap>]>) {
   return {
     node,
     map,
-    logIn: () => tryAll(IDS, (id) => promisify(store.set.bind(store))(id, { ...session }).then(() => true)),
+    logIn: () =>
+      tryAll(IDS, (id) => new Promise((resolve) => store.set(id, { ...session }, (error) => resolve(!error)))),
     logOut: () => tryAll(IDS, (id) => promisify(store.destroy.bind(store))(id).then(() => true)),
     accepted: (ids: readonly string[]) => tryAll(ids, promisify(store.get.bind(store))),
   }
