@@ -1,5 +1,6 @@
 import { readdirSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { freePort, freePorts } from '../../support/free-ports.ts'
 import { runProgram } from '../../support/run-program.ts'
 import { waitUntil } from '../../support/wait-until.ts'
@@ -8,6 +9,8 @@ import { Containers } from './containers.ts'
 import { CREATION_NOTICE, type Deployment, type Launch, type Server } from './deployment.ts'
 
 const HOUR_MS = 3_600_000
+/** Longer than a starting server waits for the other seeds once it has a quorum. */
+const STAGGER_MS = 5000
 /** The only setting of a container, besides the data directory. */
 const CONTAINER = { HEARSAY_BIND: '0.0.0.0:7946' }
 
@@ -169,7 +172,7 @@ function rollback(launchesOf: (app: Deployment) => Promise<Launch[]> | Launch[])
   }
 }
 
-/** Three servers stop together, and start one by one. Until the last one is back, that is a partition. */
+/** Three servers stop together, and start one by one. Until the last one is back, a request may fail, but not miss a session. */
 async function staggeredStart(app: Deployment, { rounds, sessions }: Plan): Promise<void> {
   const launches = await threeServers(app)
   let servers: Server[] = await startTogether(app, launches)
@@ -177,18 +180,16 @@ async function staggeredStart(app: Deployment, { rounds, sessions }: Plan): Prom
   for (const [round, order] of ['201', '120'].slice(0, rounds).entries()) {
     await Promise.all(servers.map((server) => (round === 0 ? app.stopCleanly(server) : server.stop('SIGKILL'))))
     servers = []
-    const { missed } = app.users
+    const requests: Promise<unknown>[] = []
     for (const index of order) {
-      const server = await app.start(launches[Number(index)])
+      const server = await app.spawn(launches[Number(index)])
       servers.push(server)
-      await app.users.logIn(server.address)
-      await app.users.logOut(server.address)
+      await untilAnswer(server.address, 'GET /livez')
+      requests.push(Promise.allSettled([app.users.logIn(server.address), app.users.logOut(server.address)]))
+      await sleep(STAGGER_MS)
     }
-    app.users.missed = missed // a side of a partition may have no copy of a session
-    const last = servers[2] as Server
-    const hasMerged = (): Promise<boolean> => app.users.count(last.address).then((it) => it.lost + it.undone === 0)
-    await waitUntil('the sides have merged', hasMerged, { timeoutMs: 60_000, everyMs: 500 }).catch(() => {})
-    await app.verify(last, `after a start in the order ${order}`)
+    await Promise.all([...requests, ...servers.map((server) => server.untilReady())])
+    for (const server of servers) await app.verify(server, `after a start in the order ${order}`)
   }
 }
 
