@@ -48,7 +48,6 @@ class Member implements ShardOwnership, RingPeer {
   readonly resets = 0
   readonly isConfirmed = true
   readonly isInTerm = true
-  readonly hasWaitingPeer = false
   readonly awaited = []
   readonly name: string
   readonly peer: PeerId
@@ -60,6 +59,7 @@ class Member implements ShardOwnership, RingPeer {
   readonly replication: Replication
   readonly disk: ScriptedDisk | undefined
   members: Member[] = []
+  hasWaitingPeer = false
   placement: Placement
   onChange: (() => void) | undefined
 
@@ -143,6 +143,11 @@ export class ScriptedCluster {
     members: (...names) => {
       const group = names.map((name) => this.#members.get(name) ?? this.#start(name))
       for (const member of group) member.know(group)
+    },
+    /** Tells a member that another is about to enter the map. Without a name, none is any longer. */
+    entering: (name?: string) => {
+      if (name !== undefined && !this.#members.has(name)) this.#start(name)
+      for (const member of this.#members.values()) member.hasWaitingPeer = member.name === name
     },
     disks: () => (this.#disks ??= new Map()),
     crash: (name) => {

@@ -1,7 +1,7 @@
-/** The service of "Migrate from Redis" on two or three machines: sessions in a map, data directories, and no quorum. */
+/** The service of "Migrate from Redis" on two or three machines: sessions in a map, and data directories. */
 import { randomInt } from 'hearsay-common'
 import type { HearsayNode } from '../../../packages/hearsay/src/index.ts'
-import { type ShardedMap, shardedMap } from '../../../packages/hearsay/src/plugins.ts'
+import { type ShardedMap, shardedMap, witness } from '../../../packages/hearsay/src/plugins.ts'
 import { MemoryDisk, type VirtualNetwork, virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
 import { pick, randomStream, SECOND } from '../whole-node/plan.ts'
 
@@ -50,6 +50,12 @@ class Servers {
     }
   }
 
+  async addWitness(): Promise<void> {
+    const join = this.workers.map(({ node }) => node.address)
+    await this.net.createNode({ name: 'witness', zone: 'witness', join, dataDir: '/data', plugins: [witness()] })
+    await this.net.advance(10 * SECOND)
+  }
+
   async restart(workers: readonly Worker[]): Promise<void> {
     for (const { node } of workers) this.net.crash(node)
     for (const worker of workers) {
@@ -82,7 +88,10 @@ class Servers {
   }
 }
 
-/** Silences one machine, and returns the longest wait of a write on the others, in milliseconds. */
+/**
+ * Silences one machine, and returns the longest wait of a write on the others, in milliseconds. To survive the loss of the
+ * tie-breaker, two machines get a witness.
+ */
 export async function loseMachine(
   layout: readonly number[],
   victim: number,
@@ -95,8 +104,11 @@ export async function loseMachine(
   if (isAfterDeploy) await servers.deploy()
   await servers.write(servers.workers)
   await net.advance(10 * SECOND)
+  const survivors = servers.workers.filter(({ machine }) => machine !== victim)
+  const [tieBreaker] = (survivors[0] as Worker).node.quorum.status().voters.filter(({ breaksTies }) => breaksTies)
+  if (tieBreaker?.name.startsWith(`host-${victim}`) === true) await servers.addWitness()
   for (const { node } of servers.on(victim)) net.cutPower(node)
-  return servers.write(servers.workers.filter(({ machine }) => machine !== victim))
+  return servers.write(survivors)
 }
 
 /**
@@ -134,7 +146,13 @@ export async function restartOneOfTwo(seed: number): Promise<string[]> {
   for (const node of others) net.cutPower(node)
   await net.advance(pick([0, 20 * SECOND], random))
   const restartedAt = net.now
-  await servers.restart(own).then(ready)
+  await servers.restart(own)
+  await net.advance(15 * SECOND)
+  // A machine that has restarted cannot know whether the other went on alone, unless it had become the only voter.
+  const { quorum } = (own[0] as Worker).node
+  if (quorum.status().hasQuorum && quorum.status().voters.length > 1) violations.push('one of two voters has a quorum')
+  if (!quorum.status().hasQuorum) await net.settle(quorum.takeOver())
+  await ready()
   if (net.now - restartedAt > 40 * SECOND) violations.push(`the survivor has needed ${net.now - restartedAt} ms`)
   const values = await net.settle(Promise.all(KEYS.map((key) => (own[0] as Worker).map.get(key))))
   if (values.some((value) => value !== own.length + workers.length)) violations.push('a write was lost')

@@ -16,7 +16,7 @@ export const check: Check = seedCheck({
     for (let seed = 1; seed <= pairs; seed++)
       for (const violation of await restartOneOfTwo(seed))
         report.expect(false, `two machines, seed ${seed}: ${violation}`)
-    report.figure('runs on two machines without a quorum', pairs)
+    report.figure('runs on two machines', pairs)
     const applied = outcomes.flatMap((outcome) => outcome.applied)
     for (const step of [...OPERATIONS, ...FAULTS]) {
       const { length } = applied.filter((each) => each === step)

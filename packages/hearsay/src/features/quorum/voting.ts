@@ -81,7 +81,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     }
     this.#listing = new Listing(context, {
       missing: () => this.#missing.filter(({ isListed }) => isListed),
-      mayRun: ({ name }) => liveness.silent.some((one) => one.name === name) && !this.#isTakenOver,
+      mayRun: ({ name }) => this.#silent.some((one) => one.name === name) && !this.#isTakenOver,
       onChange: () => this.#update(),
     })
     this.#mounted = context.mount(
@@ -285,6 +285,13 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     return [...all.values()].filter(({ id }) => !live.has(id))
   }
 
+  /** The silent members whose exit no member has proven. */
+  get #silent(): SilentMember[] {
+    return this.#context.membership.liveness.silent.filter(
+      ({ instance }) => !this.#layer.ledger.holders.hasExited(instance),
+    )
+  }
+
   get #isTakenOver(): boolean {
     const { takeover, floor } = this.#layer.ledger.roster
     return takeover?.below === floor && this.#missing.every(({ id }) => !takeover.survivors.includes(id))
@@ -294,12 +301,11 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
   #unheard(): string[] {
     const { membership } = this.#context
     const { incompatible, neighbors } = this.#mounted.peers
-    const silent = membership.liveness.silent.filter(({ name }) => !membership.serf.layer.hasLeft(name))
     const delisted = new Set(
       this.#missing.flatMap((machine) => (this.#listing.isDelisted(machine) ? machine.host : [])),
     )
-    const unknown = silent.filter(
-      ({ instance, peer }) => !this.#layer.ledger.holders.hasExited(instance) && !delisted.has(membership.hostOf(peer)),
+    const unknown = this.#silent.filter(
+      ({ name, peer }) => !membership.serf.layer.hasLeft(name) && !delisted.has(membership.hostOf(peer)),
     )
     const seeds = new Set(membership.seeding.addresses)
     const isDecisive = ({ peer }: SilentMember): boolean =>

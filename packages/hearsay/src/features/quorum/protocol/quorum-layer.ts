@@ -210,10 +210,10 @@ export class QuorumLayer implements Layer<QuorumMessage> {
       this.peers.byId.delete(event.member.peer)
       this.lease.doubt(this.#lastRound + 1)
       this.#requireFullRound()
-    } else {
+    } else if (event.type === 'lag') {
       this.#owner.onPause(event.ms)
       this.#report()
-    }
+    } else return // a message could not be delivered
     if (this.#own?.role !== ROLES.idle) this.wake()
   }
 
