@@ -214,7 +214,9 @@ describe('a map with a data directory', () => {
     const repair = fault === 'paused' ? () => servers.kill([0]) : servers.disk(0).fail()
     net.resume(servers.at(1).node)
     await net.advance(30_000)
+    expect(await servers.codeOf(servers.at(1).map.get('key-199'))).toBe('ERR_UNAVAILABLE')
     repair()
+    await net.advance(2000)
     expect(await servers.keys(servers.at(1))).toEqual(KEYS.slice(0, 100))
   })
 
