@@ -109,6 +109,12 @@ describe('quorums', () => {
     await net.until(() => a.partition?.view.quorumStatus === 'majority' && served(1) > 0, 60_000, 100)
   })
 
+  it('serve a new cluster only once the expected members run', async () => {
+    const { net, a } = await scene(() => [ring()] as const, { partition: { expected: 4 } })
+    const ready = a.ring('r', { requireQuorum: true, handle: () => 1 }).ready({ timeoutMs: 20_000 })
+    await expect(net.settle(ready)).rejects.toThrow(/strict mode also needs a majority/)
+  })
+
   it('can be taken from the majority by a false configuration', async () => {
     const { net, mallory, b, forge } = await split()
     const agreed = { id: 1, number: 1000, members: [1, 2, 3] }

@@ -174,6 +174,14 @@ export class Partition {
     return this.#context.host.now() >= this.#aloneAt && (isBlocked || this.#guard.awaitsNodes)
   }
 
+  /**
+   * @internal Whether this node must serve nothing that needs a quorum, even with a lease. Any member can choose the
+   * voters, but in strict mode none can fake this guard's majority.
+   */
+  get overrulesLease(): boolean {
+    return this.#context.trust !== undefined && this.#guard.view.quorumStatus !== 'majority'
+  }
+
   /** Whether members of another version, or former voters, may have a majority of their own. */
   get #mayHaveRival(): boolean {
     return this.#peers.incompatible.length > 0 || this.#former.silent().length > 0

@@ -15,6 +15,9 @@ import type { BaseSettings } from './options.ts'
 import { RING_PROTOCOL, type RingEvent } from './protocol/protocol.ts'
 import { RingLayer } from './protocol/ring-layer.ts'
 
+const NO_STRICT_MAJORITY =
+  'this node has no quorum, because strict mode also needs a majority of partition.expected members; see node.findings()'
+
 /** The rings that a node has open. */
 export interface RingRegistry {
   readonly mounted: MountedProtocol<RingLayer, RingEvent>
@@ -36,6 +39,7 @@ export const ringRegistry: Plugin<RingRegistry> = {
       guard?.setReachable(peer, isReachable)
       voting.setReachable(peer, isReachable)
     }
+    const isOverruled = (): boolean => guard?.overrulesLease === true
     const maxPauseMs = (): number => context.membership.swim.layer.fatalPauseMs
     const rings = new Map<string, BaseRing>()
     const all = (): BaseRing[] => [...rings.values()]
@@ -92,6 +96,7 @@ export const ringRegistry: Plugin<RingRegistry> = {
       }
     })
     context.membership.swim.on('member-updated', ({ member }) => member.node === node.name && updateWeights())
+    context.onEvent(({ type }) => (type as string) === 'partition' && context.trust !== undefined && updateWeights())
     watchIncompatible(context, mounted.peers, updateWeights)
 
     // `node.leave()` runs the `leave` hooks first, and then the `drain` hooks. The handoff starts in the first phase,
@@ -136,10 +141,14 @@ export const ringRegistry: Plugin<RingRegistry> = {
           },
           call: calls.request.bind(calls),
           isNodeBusy,
-          hasQuorum: () => !requireQuorum || voting.hasQuorum,
+          hasQuorum: () => !requireQuorum || (voting.hasQuorum && !isOverruled()),
           hasVote: () => !requireQuorum || voting.hasVote,
-          isRefusing: () => requireQuorum && voting.isCutOff,
-          describeNoQuorum: () => `${voting.problem.message}; ${voting.problem.advice}`,
+          isRefusing: () =>
+            requireQuorum && (voting.isCutOff || (isOverruled() && guard?.view.quorumStatus === 'minority')),
+          describeNoQuorum: () =>
+            voting.hasQuorum && isOverruled()
+              ? NO_STRICT_MAJORITY
+              : `${voting.problem.message}; ${voting.problem.advice}`,
           describeIncompatible,
           run,
           warn: (code, message) => context.warn({ code, message: `${subject}: ${message}`, subject }),
