@@ -49,6 +49,7 @@ export class VoteFiles implements VoteStore {
   /** The number of the last write, and the regions of the last flushed write and the last other one. */
   #last = { sequence: 0, flushed: 0, unflushed: 2 }
   #work: Promise<unknown> = Promise.resolve()
+  #spare: Promise<void> | undefined
 
   /** @param run - Runs a callback on the layers. */
   constructor(
@@ -119,6 +120,7 @@ export class VoteFiles implements VoteStore {
 
   async close(): Promise<void> {
     await this.#work
+    await this.#spare
     await this.#closeFile()
   }
 
@@ -134,7 +136,8 @@ export class VoteFiles implements VoteStore {
     const length = HEADER.bytes + body.length
     if (this.#own === undefined && this.#data.isRemoved()) throw new Error('the directory has been removed')
     if (this.#own === undefined && this.#files.statSync(path) !== undefined) await this.#open(path)
-    const room = this.#own?.regionBytes ?? 0
+    if (this.#own === undefined) return this.#create(path, body)
+    const room = this.#own.regionBytes
     // The file grows before it must, while the disk probably has room.
     if (length > room || (mustFlush && 2 * length > room))
       try {
@@ -142,13 +145,34 @@ export class VoteFiles implements VoteStore {
       } catch (error) {
         if (length > room || this.#own === undefined) throw error
       }
-    const { file, regionBytes } = this.#own as OwnFile
+    const { file, regionBytes } = this.#own
     const { sequence, flushed, unflushed } = this.#last
     const region = (mustFlush ? flushed : unflushed) ^ 1
     this.#last.sequence++
     await file.write(frame(sequence + 1, body), region * regionBytes)
     if (mustFlush) await file.sync()
     this.#last[mustFlush ? 'flushed' : 'unflushed'] = region
+  }
+
+  /** Creates this slot's file, and a spare one. A process that starts on a full disk takes that, and writes to it next time. */
+  async #create(path: string, body: Uint8Array): Promise<void> {
+    const files = this.#files
+    const spare = `${this.#folder}/spare`
+    try {
+      await this.#replace(path, body)
+    } catch (error) {
+      if (this.#own === undefined) await files.rename(spare, path).then(() => files.syncFolderOf(path))
+      throw error
+    }
+    if (files.statSync(spare) !== undefined) return
+    const fill = async (file: FileHandle): Promise<void> => {
+      await file.write(new Uint8Array(REGIONS * regionBytesFor(body)), 0).finally(() => file.close())
+      await files.rename(`${path}.spare`, spare)
+    }
+    this.#spare = files
+      .open(`${path}.spare`, 'w+')
+      .then(fill)
+      .catch(() => {})
   }
 
   /** Opens an earlier process's file. It is flushed first, because its latest region is the one that must stay intact. */
@@ -165,7 +189,7 @@ export class VoteFiles implements VoteStore {
 
   async #replace(path: string, body: Uint8Array): Promise<void> {
     const files = this.#files
-    const regionBytes = MIN_REGION_BYTES * Math.ceil((4 * (HEADER.bytes + body.length)) / MIN_REGION_BYTES)
+    const regionBytes = regionBytesFor(body)
     const bytes = new Uint8Array(REGIONS * regionBytes)
     bytes.set(frame(++this.#last.sequence, body))
     await files.createFolder(this.#folder)
@@ -196,6 +220,10 @@ export class VoteFiles implements VoteStore {
     for (const { name, checksum } of read) this.#merged.set(name, checksum)
     return read
   }
+}
+
+function regionBytesFor(body: Uint8Array): number {
+  return MIN_REGION_BYTES * Math.ceil((4 * (HEADER.bytes + body.length)) / MIN_REGION_BYTES)
 }
 
 function frame(sequence: number, body: Uint8Array): Uint8Array {

@@ -5,7 +5,7 @@ import { OUTAGE_MS } from '../../core/outage.ts'
 import type { QuorumLease, ViewRecord, ViewRegister } from '../../core/ports.ts'
 import { lifecycleOf } from '../../node/leave.ts'
 import type { SilentMember } from '../../node/liveness.ts'
-import type { MountedProtocol } from '../../node/plugin.ts'
+import type { MountedProtocol, ProtocolPeers } from '../../node/plugin.ts'
 import { graceOf } from '../../node/startup/protocol/env.ts'
 import { type Context, log } from '../../plugin-api/context.ts'
 import { type DataDirectory, dataDirectory } from '../../plugin-api/data-directory.ts'
@@ -21,9 +21,10 @@ import {
   type Problem,
 } from './describe.ts'
 import { Listing } from './listing.ts'
+import { watchOtherVersions } from './other-versions.ts'
 import { MAX_LEASE_MS } from './protocol/holders.ts'
 import { QUORUM_PROTOCOL, type QuorumEvent, ROLES, UNFITNESS } from './protocol/messages.ts'
-import { type OwnStatus, QuorumLayer } from './protocol/quorum-layer.ts'
+import { type Need, type OwnStatus, QuorumLayer } from './protocol/quorum-layer.ts'
 import { type Machine, STORAGES } from './protocol/roster.ts'
 import { VoteFiles } from './vote-files.ts'
 
@@ -31,9 +32,6 @@ import { VoteFiles } from './vote-files.ts'
 const PATIENCE_MS = 2000
 /** The longest that a leaving node waits to hand its machine's vote over, and then for the peers to hear that it has left. */
 const DEPARTURE = { handoverMs: 2000, goodbyeMs: 300 } as const
-
-/** What a node's open rings need: nothing, only to know whether there is a quorum, or a lease. */
-export type Need = 'none' | 'quorum' | 'lease'
 
 /** This node's part in the quorum. The members that are not part of {@link Quorum} are for rings and maps. */
 export class Voting implements Quorum, QuorumLease, ViewRegister {
@@ -59,6 +57,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
   #lastRoster = 0
   #lastTerm = 0
   #formerVoters: readonly string[] = []
+  #otherVersions = (): string[] => []
   #isCheckingLocks = false
 
   constructor(context: Context) {
@@ -228,6 +227,12 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     this.#isWitness = true
   }
 
+  /** Keeps this node from founding a cluster beside members with another version of a protocol. Call it during `setup`. */
+  awaitOtherVersions(peers: ProtocolPeers): void {
+    const { host } = this.#context
+    this.#otherVersions = watchOtherVersions(this.#context, peers, () => host.afterCallback(() => this.#update()))
+  }
+
   /** Keeps this node from founding a cluster while these members of its former cluster have not answered. */
   awaitFormerVoters(names: readonly string[]): void {
     if (names.join() === this.#formerVoters.join()) return
@@ -314,6 +319,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
       ...membership.seeding.unanswered(this.#machine.storage !== STORAGES.memory),
       ...incompatible,
       ...this.#formerVoters,
+      ...this.#otherVersions(),
       ...unknown.filter(isDecisive).map(({ name }) => name),
     ]
   }
@@ -398,7 +404,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
       this.#role =
         this.#isWitness && this.cluster !== 0 ? ROLES.witness : this.#need === 'none' ? ROLES.idle : ROLES.client
     if (wasIdle) this.#watchExits()
-    this.#context.run(() => this.#layer.update(this.#own, this.#need === 'lease'))
+    this.#context.run(() => this.#layer.update(this.#own, this.#need))
     this.#watchQuorum()
   }
 

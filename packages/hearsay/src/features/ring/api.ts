@@ -149,9 +149,8 @@ export interface BalanceOptions {
 /**
  * A ring that this node has joined.
  *
- * `ready()` resolves when this node has heard from every live member and has received its keys. With `requireQuorum`,
- * it also waits for its vote. If this node owns keys, `requireQuorum` also makes it wait for every member that might
- * still hold a lease.
+ * `ready()` resolves when this node has heard from every live member and has received its keys. If the ring needs a
+ * quorum, it also waits for this node's vote and, if this node owns keys, for every member that might still hold a lease.
  *
  * `close()` calls {@link drain}, and then leaves the ring. During the drain, running handlers can still send requests.
  */

@@ -296,6 +296,14 @@ export class MapClient {
     this.#dispatch(request)
   }
 
+  /** Fails the requests that are on their way, because this node has no quorum, and so will get no answer. */
+  refuseAll(): void {
+    for (const request of [...this.#requests]) {
+      request.isRetry ||= request.sequence > 0 && request.attempts.length > 0
+      if (!request.hasEnded) this.#fail(request, this.#definite(request, emptyRing(this.#holder.context)))
+    }
+  }
+
   /** Starts the next attempt, or waits if no member is left to ask. */
   #dispatch(request: Request): void {
     const { context, isCutOff } = this.#holder

@@ -55,6 +55,8 @@ export class Holder extends BaseRing<ShardedMapEvents> {
   purpose: 'sessions' | 'cache' | undefined
   /** Called before a map's only member gives up its keys. Returns a promise if pending work must finish first. */
   beforeHandOver: ((limits: WaitOptions) => Promise<void> | undefined) | undefined
+  /** Called while this node has no quorum, and knows that. */
+  onRefusing: (() => void) | undefined
   readonly #replication: Replication
   /** The silent members whose addresses refused a connection while the map was new. */
   readonly #refused = new Set<number>()
@@ -143,6 +145,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
 
   override onProgress(): void {
     this.problems.reportAway(this.#isOpening)
+    if (this.context.isRefusing()) this.onRefusing?.()
     super.onProgress()
   }
 

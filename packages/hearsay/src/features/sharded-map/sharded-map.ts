@@ -79,6 +79,7 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     this.#client = new MapClient(holder, service, connections, graceOf(context.settings.swim))
     this.#counters = new Counters(holder, this.#client, service)
     holder.beforeHandOver = (limits) => (this.#counters.hasDifferences ? this.flush(limits) : undefined)
+    holder.onRefusing = () => context.host.afterCallback(() => holder.context.isRefusing() && this.#client.refuseAll())
     holder.on('loss', (loss) => this.dispatch('loss', loss))
   }
 

@@ -84,8 +84,8 @@ export interface StrictSingletonOptions extends Pick<SingletonOptions, 'handoffT
 /**
  * This node's handle to a singleton.
  *
- * `ready()` resolves when this node has learned who the {@link owner} is, or that there is none. With
- * `requireQuorum`, it also waits for this node's vote. After `close()`, only other
+ * `ready()` resolves when this node has learned who the {@link owner} is, or that there is none. Unless
+ * `requireQuorum` is false, it also waits for this node's vote. After `close()`, only other
  * members can run the task. If the task is running on this node, `close()` first stops it and waits for it to
  * finish. By default, `close()` waits at most `handoffTimeoutMs`.
  */

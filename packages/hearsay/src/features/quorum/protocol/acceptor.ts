@@ -51,6 +51,7 @@ export class Acceptor {
   }
 
   get isSick(): boolean {
+    if (this.#hasFailed && this.#flushed.digest === -1) return true
     return this.#context.env.now() - this.#behindSince >= PATIENCE.sickMs
   }
 
@@ -115,7 +116,8 @@ export class Acceptor {
     }
     for (const waiting of open) waiting.isAnswered = true
     if (isDurable) respond([])
-    // The processes that start later know of this one only from its file, and this one knows of exited ones from theirs.
-    else if (this.#flushed.digest !== -1 && open.length > 0) this.store?.read(respond)
+    // A sole voter's later processes know of this one only from its file, and this one knows of exited ones from theirs.
+    else if (open.length > 0 && (this.#flushed.digest !== -1 || ledger.roster.voters.length === 2))
+      this.store?.read(respond)
   }
 }

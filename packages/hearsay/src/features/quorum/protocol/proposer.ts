@@ -246,7 +246,7 @@ export class Proposer {
       since: roster.voters.find(({ id }) => id === one.id)?.since ?? number,
     }))
     if (authority === 'quorum') return { ...roster, number, voters }
-    const seconds = Math.min(Math.max(1, Math.floor(owner.wallClock() / 1000)), 0xffff_ffff)
+    const seconds = Math.min(Math.max(0, Math.floor(owner.wallClock() / 1000)) + 1, 0xffff_ffff)
     const views = Array.from(ledger.views.values(), ({ promised }) => promised.number)
     const floor = views.reduce((max, next) => Math.max(max, next), Math.max(seconds, roster.floor)) + JUMP.views
     // A cluster with disks prevails over one without, and otherwise the older one.

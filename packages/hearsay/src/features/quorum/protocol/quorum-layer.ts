@@ -37,6 +37,9 @@ export interface QuorumMembers {
   locationOf(peer: PeerId): MemberLocation
 }
 
+/** What a node's open rings need: nothing, only to know whether there is a quorum, or a lease. */
+export type Need = 'none' | 'quorum' | 'lease'
+
 /** The fields of a process's status that its node decides. */
 export type OwnStatus = Pick<Status, 'machine' | 'group' | 'role' | 'unfitness'>
 
@@ -56,6 +59,7 @@ export class QuorumLayer implements Layer<QuorumMessage> {
   #status: Status | undefined
   /** Whether this process wants a lease, has given it up but not told the voters yet, or will never act again. */
   #claim: 'none' | 'wanted' | 'released' | 'retired' = 'none'
+  #need: Need = 'none'
   #rounds: Round[] = []
   #lastRound = 0
   /** The last round that a quorum has answered. */
@@ -69,6 +73,8 @@ export class QuorumLayer implements Layer<QuorumMessage> {
   #isEndless = false
   /** Whether this process has answered its own round since that was last evaluated. */
   #isAnswered = false
+  /** When this process's machine has last answered one of its rounds. */
+  #votedAt: number
   #renewAt = 0
   #retryAt = Number.POSITIVE_INFINITY
   #retryMs: number = RETRY.minMs
@@ -88,6 +94,7 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     )
     this.#env = env
     this.#owner = owner
+    this.#votedAt = env.now()
     this.#members = members
     this.ledger = new Ledger(holders)
     this.peers = new Peers(() => this.ledger.roster.id)
@@ -130,13 +137,15 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     this.#own = own
     for (const state of stored) this.#merge(state)
     this.#acceptor.store = store
-    this.update(own, false)
+    this.update(own, 'none')
   }
 
   /** Call it when the status, the need for a lease or any answer of the owner may have changed. */
-  update(own: OwnStatus, wantsLease: boolean): void {
+  update(own: OwnStatus, need: Need): void {
     if (this.#own === undefined || this.#claim === 'retired') return
-    if (own.role !== this.#own.role || wantsLease !== (this.#claim === 'wanted')) {
+    const wantsLease = need === 'lease'
+    if (own.role !== this.#own.role || need !== this.#need) {
+      this.#need = need
       if (wantsLease) this.#claim = 'wanted'
       else if (this.#claim === 'wanted') this.#claim = 'released'
       if (!wantsLease) this.lease.release()
@@ -385,6 +394,8 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     if (isIdle && mayStand && this.#isEndless) return lease.stand(true)
     lease.stand(false)
     const isRetryDue = now >= this.#retryAt && (isOpen || needsCensus)
+    // A member that has closed its rings only answers.
+    if (this.#need === 'none' && this.#self.role === ROLES.member && !isOpen) this.#renewAt = Number.POSITIVE_INFINITY
     const isRenewalDue = now >= this.#renewAt || (isEmptied && lease.remainingMs <= 0)
     if (this.#isRoundDue || isRenewalDue || (isRetryDue && (!isOpen || last === undefined))) {
       if (this.#isRoundDue || !isRetryDue) this.#retryMs = RETRY.minMs
@@ -401,16 +412,16 @@ export class QuorumLayer implements Layer<QuorumMessage> {
   #evaluate(round: Round): void {
     const { ledger, lease, proposer, peers } = this
     const { roster } = round
+    const own = this.#self.machine.id
+    const machines = round.machines(own)
     if (roster !== ledger.roster) return
+    if (machines.has(own)) this.#votedAt = this.#env.now()
     if (proposer.onAnswers(round, this.#lastRound + 1)) {
       if (roster !== ledger.roster) for (const peer of peers.known) Object.assign(peer, { isBehind: true, greetAt: 0 })
       return this.#requireFullRound()
     }
     if (ledger.accepted !== undefined || !this.#owner.isListed()) return
-    const own = this.#self.machine.id
-    const isQuorum = (machines: Set<number>): boolean =>
-      isMajority(roster, machines) || (machines.has(own) && proposer.breaksTies)
-    const machines = round.machines(own)
+    const isQuorum = (some: Set<number>): boolean => isMajority(roster, some) || (some.has(own) && proposer.breaksTies)
     if (!isQuorum(machines)) return
     const isHeld = this.#claim === 'wanted' && (round.lease?.lengthMs ?? 0) > 0
     lease.onGranted(round, isHeld)
@@ -488,7 +499,11 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     const { instance, leaseMs, renewMs } = this.#owner
     if (this.#claim === 'none') return undefined
     const wantedMs = this.#isEndless ? MAX_LEASE_MS : Math.ceil(leaseMs + renewMs / 2)
-    const lengthMs = this.#claim === 'wanted' ? wantedMs : 0
+    const { voters } = this.ledger.roster
+    const isSecond = voters.length === 2 && voters[1]?.id === this.#self.machine.id
+    // While one of two voters cannot answer, its requests would only keep the tie-breaker from going on alone.
+    const isMute = this.#acceptor.isSick && isSecond && this.#env.now() - this.#votedAt > leaseMs
+    const lengthMs = this.#claim === 'wanted' && !isMute ? wantedMs : 0
     const hasLock = this.#acceptor.store?.hasLock === true
     const hasExited = this.#claim === 'retired'
     return { instance, machine: this.#self.machine.id, round, lengthMs, remainingMs: lengthMs, hasLock, hasExited }

@@ -62,7 +62,9 @@ export class ViewChanger {
   }
 
   onTick(): void {
-    this.#maxNumber = this.change.number + MAX_NUMBER_STEP
+    const { owner, ownership } = this.#replica
+    const promised = owner.register?.read(ownership.ring)?.promised.number ?? 0
+    this.#maxNumber = Math.max(this.change.number, promised) + MAX_NUMBER_STEP
     this.followProposals()
   }
 
