@@ -167,7 +167,10 @@ function rollback(launchesOf: (app: Deployment) => Promise<Launch[]> | Launch[])
     await app.users.populate(servers[0].address, sessions)
     await Promise.all(servers.map((server) => app.stopCleanly(server)))
     const failing = await Promise.all(launches.map(({ env }) => app.spawn({ env: { ...env, FAIL_AT: 'ready' } })))
-    await Promise.all(failing.map((server) => server.untilEnded()))
+    await waitUntil('a server has failed', () => failing.some(({ ending }) => ending !== null))
+    // The others may now lack a quorum, or the current copies, and never get their sessions.
+    await Promise.race([Promise.all(failing.map(({ closed }) => closed)), sleep(STAGGER_MS)])
+    await Promise.all(failing.map((server) => server.stop('SIGKILL')))
     await app.verify((await startTogether(app, launches))[0], 'after the rollback')
   }
 }
