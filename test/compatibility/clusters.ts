@@ -60,7 +60,7 @@ export async function restoreDisk({ files, storages }: DiskImage): Promise<Memor
 async function recordCluster({ names, ending, outdated }: Story): Promise<ClusterFixture> {
   const net = virtualNetwork({ plugins: [shardedMap()] })
   const nodes = []
-  for (const name of names) nodes.push(await net.createNode({ name, join: [...names], dataDir: '/data' }))
+  for (const name of names) nodes.push(await net.createNode({ name, join: names.split(''), dataDir: '/data' }))
   const maps = nodes.map((node) => node.shardedMap<string>('shop'))
   const entries = new Map<string, string>()
   const write = async (key: string, value: string | undefined): Promise<void> => {
@@ -80,7 +80,7 @@ async function recordCluster({ names, ending, outdated }: Story): Promise<Cluste
   const disks = new Map<string, DiskImage>()
   for (const node of nodes) net.cutPower(node)
   for (const node of nodes) disks.set(node.name, await imageOf(net.disk(node)))
-  const title = `${[...names].join(', ')} ${ending}${outdated === undefined ? '' : `, and ${outdated} is out of date`}`
+  const title = `${names.split('').join(', ')} ${ending}${outdated === undefined ? '' : `, and ${outdated} is out of date`}`
   return { title, disks, entries }
 }
 

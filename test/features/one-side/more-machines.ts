@@ -76,9 +76,11 @@ for (const [name, silence] of Object.entries(SILENCES)) {
   }
 
   for (const order of ['ab', 'dc', 'bd']) {
-    scenarios[`four machines: ${[...order].join(' and then ')} lose their ${name}`] = async (trial) => {
+    scenarios[`four machines: ${order.split('').join(' and then ')} lose their ${name}`] = async (trial) => {
       let rest: Machine[] = await trial.servers(['a', 'b', 'c', 'd'])
-      for (const victim of [...order].map((letter) => rest.find((machine) => machine.name === letter) as Machine)) {
+      for (const victim of order
+        .split('')
+        .map((letter) => rest.find((machine) => machine.name === letter) as Machine)) {
         rest = rest.filter((machine) => machine !== victim)
         await trial.undisturbed(rest, WAIT_MS.silence, async () => {
           silence(trial, victim)

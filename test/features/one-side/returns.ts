@@ -102,9 +102,9 @@ for (const outageMs of [2000, 4000, 4600, 5200, 6000]) {
 for (const order of ['ab', 'ba', 'abc', 'cba', 'bca']) {
   for (const delayMs of [SECOND, 2 * MINUTE]) {
     scenarios[`all lose their power, and boot as ${order}, ${delayMs / SECOND} s apart`] = async (trial) => {
-      const machines = await trial.servers([...order].sort())
+      const machines = await trial.servers(order.split('').sort())
       trial.cutPower(...machines)
-      for (const [i, name] of [...order].entries()) {
+      for (const [i, name] of order.split('').entries()) {
         const machine = machines.find((other) => other.name === name) as Machine
         await trial.net.advance(delayMs)
         const back = machines.filter(({ workers }) => workers.length > 0)

@@ -111,7 +111,8 @@ export class Trial extends Site {
     await this.ready(machines, withinMs)
     for (const worker of workersOf(machines)) {
       const errors = await this.tryKeys(worker)
-      if (errors.length > 0) assert.fail(`${await describe(worker)}, and fails ${errors.length} calls: ${errors[0]}`)
+      if (errors.length > 0)
+        assert.fail(`${await describe(worker)}, and fails ${errors.length} calls: ${String(errors[0])}`)
     }
     this.assertRight()
   }
@@ -127,7 +128,7 @@ export class Trial extends Site {
       for (const error of errors)
         assert.ok(
           codeOf(error) === 'ERR_EMPTY_RING' && message.test(String(error)),
-          `${state}, and fails with ${error}`,
+          `${state}, and fails with ${String(error)}`,
         )
       assert.ok(this.net.now - startedAt <= PROMPT_MS, `${state}, and fails after ${this.net.now - startedAt} ms`)
       assert.deepEqual([worker.probes.live().status, worker.probes.ready().status], [200, 503], state)
@@ -146,7 +147,7 @@ export class Trial extends Site {
     for (const { worker, startedAt, endedAt = this.net.now, error } of this.#calls.slice(first)) {
       if (!machines.includes(worker.machine) || !worker.takesRequests) continue
       const call = `a call on ${worker.node.name} at ${Math.round(startedAt)} ms`
-      assert.ok(error === undefined, `${call} has failed with ${codeOf(error ?? '')}: ${error}`)
+      assert.ok(error === undefined, `${call} has failed with ${codeOf(error ?? '')}: ${String(error)}`)
       assert.ok(endedAt - startedAt <= maxWaitMs, `${call} has waited for ${Math.round(endedAt - startedAt)} ms`)
     }
     await this.serves(machines)

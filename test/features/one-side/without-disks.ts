@@ -93,7 +93,7 @@ for (const [names, victimNames] of [
 ] as const) {
   for (const ending of victimNames === names ? ['restart'] : ['exit', 'restart', 'reboot']) {
     scenarios[`without disks: of ${names}, ${victimNames} ${ending}`] = async (trial) => {
-      const machines = await trial.servers([...names], () => ({ disk: null }))
+      const machines = await trial.servers(names.split(''), () => ({ disk: null }))
       const victims = machines.filter(({ name }) => victimNames.includes(name))
       await trial.stopLoad()
       if (ending === 'reboot') {
