@@ -227,7 +227,7 @@ it.each([
   const data = { user: 'asha', cookie: { originalMaxAge: maxAge } }
   const net = virtualNetwork({ seed: 1, plugins: [shardedMap()] })
   const nodes = await net.createCluster(3)
-  const maps = nodes.map((member) => member.shardedMap('sessions'))
+  const maps = nodes.map((member) => member.shardedMap('sessions', { requireQuorum: false }))
   const stores = maps.map((map, i) => i !== 1 && new SessionStore(map))
   const [ending, saving] = [stores[side], stores[2 - side]] as [SessionStore, SessionStore]
   const ids = Array.from({ length: 30 }, (_, i) => `id-${i}`)
@@ -333,7 +333,8 @@ describe('compareAndSet', () => {
   it('does not let the other side of a partition bring back a replaced generation', async () => {
     const net = virtualNetwork({ seed: 1, plugins: [shardedMap()] })
     const nodes = await net.createCluster(2)
-    const [a, b] = nodes.map((one) => new SessionStore(one.shardedMap('sessions'))) as [SessionStore, SessionStore]
+    const maps = nodes.map((one) => one.shardedMap('sessions', { requireQuorum: false }))
+    const [a, b] = maps.map((map) => new SessionStore(map)) as [SessionStore, SessionStore]
     await net.advance(10_000)
     await net.settle(a.set('id', of('old')))
     net.partition(nodes.slice(0, 1), nodes.slice(1))
