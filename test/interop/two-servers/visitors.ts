@@ -134,7 +134,8 @@ export class Visitors {
   #expectation(server: Server): (cookie: string, hasUser: boolean) => void {
     const logouts = this.#loggedOut.length
     return (cookie, hasUser) => {
-      if (hasUser) this.expect(!this.#loggedOut.slice(0, logouts).includes(cookie), `${server.name} has undone a logout`)
+      if (hasUser)
+        this.expect(!this.#loggedOut.slice(0, logouts).includes(cookie), `${server.name} has undone a logout`)
       else this.expect(!this.#loggedIn.includes(cookie), `${server.name} has lost a session`)
     }
   }

@@ -13,15 +13,18 @@ import type { Check } from '../check.ts'
 const PACKAGES = ['express', 'express-session', 'express-rate-limit', 'socket.io', 'socket.io-adapter', 'lmdb']
 
 const GROWTH = 'from one server to two'
+const OUTAGE = 'an outage of 15 s'
 /** The lines that hearsay must print in each step, on the first and on the second server. It may print no others. */
 const EXPECTED: Readonly<Record<string, readonly [RegExp[], RegExp[]]>> = {
   [GROWTH]: [[/created the data directory/], [/created the data directory/]],
   'a release that crashes': [[], [/a bad release/]],
   'a full disk': [[], [/ERR_DISK_FULL.*free up space/, /ERR_MAP_FILE.*hands its keys to other members/]],
-  'an outage of 15 s': [[], [/ERR_NO_QUORUM.*hearsay take-over.*hearsay witness/]],
+  [OUTAGE]: [[], [/ERR_NO_QUORUM.*hearsay take-over.*hearsay witness/]],
 }
-/** Which workers print it depends on timing. */
+/** One worker of either server prints it. */
 const TIE_NOTICE = /of these two machines, 10.0.0.1 breaks ties/
+/** Express prints the error of a request that was running on the second server when the outage began. */
+const FAILED_REQUEST = /^(  \[cause\]: )?HearsayError: .*has no quorum|^ +code: '\w+',?$|^ *\}$/
 /** The rest of a stack trace, and the hint that Node.js adds to its first warning. */
 const CONTINUATION = /^\s+at |^\(Use `node --trace-warnings/
 
@@ -47,10 +50,16 @@ export const check: Check = {
       for (const { name, problems, slowestMs, printed } of JSON.parse(stdout) as StepResult[]) {
         report.figure(`${name}: slowest request to the healthy server`, Math.round(slowestMs), 'ms')
         report.expect(problems.length === 0, `${name}: ${problems.join('\n')}`)
-        if (name === GROWTH) report.expect(TIE_NOTICE.test(printed.join()), `${name}: nobody said who breaks ties`)
+        const notices = printed.flat().filter((line) => TIE_NOTICE.test(line)).length
+        report.expect(notices === Number(name === GROWTH), `${name}: ${notices} lines say who breaks ties`)
         for (const [i, lines] of printed.entries()) {
           const expected = EXPECTED[name]?.[i] ?? []
-          const allowed = [CONTINUATION, ...expected, ...(name === GROWTH ? [TIE_NOTICE] : [])]
+          const allowed = [
+            CONTINUATION,
+            ...expected,
+            TIE_NOTICE,
+            ...(name === OUTAGE && i === 1 ? [FAILED_REQUEST] : []),
+          ]
           const needless = lines.filter((line) => !allowed.some((pattern) => pattern.test(line)))
           const missing = expected.filter((pattern) => !lines.some((line) => pattern.test(line)))
           report.expect(needless.length === 0, `${name}: server ${i + 1} printed:\n${needless.join('\n')}`)
