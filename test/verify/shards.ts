@@ -1,4 +1,4 @@
-/** A part of the nightly run. Every check is in exactly one shard, except `soak` and `sharded-map-full`, which take longer. */
+/** A part of the nightly run. Every check is in exactly one shard, except `soak` and the two long ones of the map, which take longer. */
 export interface Shard {
   /** How many checks run at once. Use 1 for checks that measure time, or that use all cores. */
   readonly concurrency: number

@@ -19,7 +19,7 @@ export const mapCheck = (name: string, full: number): Check =>
     async summarize(report, outcomes) {
       for (const world of new Set(outcomes.map((outcome) => outcome.world)))
         report.figure(`runs of ${world}`, outcomes.filter((outcome) => outcome.world === world).length)
-      report.figure('runs with requireQuorum', outcomes.filter(({ setup }) => setup.requireQuorum).length)
+      report.figure('runs with the default quorum', outcomes.filter(({ setup }) => setup.requireQuorum).length)
       reportTotals(report, outcomes, { operations: 'operations' })
       if (outcomes.length < 100) return
       const all = [...outcomes]

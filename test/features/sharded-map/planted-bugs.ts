@@ -1,10 +1,12 @@
+import { Lease } from '../../../packages/hearsay/src/features/quorum/protocol/lease.ts'
+import { Proposer } from '../../../packages/hearsay/src/features/quorum/protocol/proposer.ts'
 import { QuorumLayer } from '../../../packages/hearsay/src/features/quorum/protocol/quorum-layer.ts'
 import { Disk, type StoredCopy } from '../../../packages/hearsay/src/features/sharded-map/protocol/disk.ts'
 import { History, Outages } from '../../../packages/hearsay/src/features/sharded-map/protocol/history.ts'
 import { Link } from '../../../packages/hearsay/src/features/sharded-map/protocol/link.ts'
 import { Replication } from '../../../packages/hearsay/src/features/sharded-map/protocol/replication.ts'
 import { Shard, ShardTable } from '../../../packages/hearsay/src/features/sharded-map/protocol/shard-table.ts'
-import { runDisks } from './disks.ts'
+import { type DiskWorld, runDisks } from './disks.ts'
 import { wrap } from './instruments.ts'
 import { runPartitions } from './partitions.ts'
 import { runKills } from './run.ts'
@@ -20,11 +22,13 @@ export interface PlantedBug {
   /** The number of members in the world `partitions`. Default: the world `kills`. */
   readonly size?: number
   /** The world with data directories, in place of those. On one host, the map has no backups. */
-  readonly disks?: 'one host' | 'hosts'
+  readonly disks?: DiskWorld
+  /** False if the safeguard is needed only without a quorum. */
+  readonly requireQuorum?: boolean
   readonly verdict?: RegExp
 }
 
-/** The first four break primary-backup replication, the next five one safety rule each, and the last three the storage. */
+/** The first four break primary-backup replication, the next five one safety rule each, then three the storage, and two the quorum. */
 export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
   "a response before the backup's acknowledgment": {
     plant: () => wrap(Shard.prototype, 'afterPending', (_, __, callback) => void callback(true)),
@@ -116,23 +120,32 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
     },
   },
   'an obsolete copy that is merged': {
+    requireQuorum: false,
     disks: 'hosts',
     plant: () => wrap(History.prototype, 'obsoleteIn', () => () => false),
   },
+  'two voters that both break ties': {
+    disks: 'storms',
+    plant() {
+      const { breaksTies } = Object.getOwnPropertyDescriptors(Proposer.prototype)
+      Object.defineProperty(Proposer.prototype, 'breaksTies', { get: () => true })
+      return () => void Object.defineProperties(Proposer.prototype, { breaksTies })
+    },
+  },
+  'a lease that never ends': { disks: 'storms', plant: () => wrap(Lease.prototype, 'remainingOf', () => 5000) },
 }
 
 /** Returns what the checker says about a planted bug, or undefined if it misses the bug. */
 export async function findPlantedBug(bug: PlantedBug): Promise<string | undefined> {
-  const { size, disks, verdict = /^not linearizable/ } = bug
+  const { size, disks, requireQuorum = true, verdict = /^not linearizable/ } = bug
   const restore = bug.plant()
   try {
     for (let seed = 1; seed <= SEEDS; seed++) {
-      const withoutQuorum = { ...MAP, requireQuorum: false }
       const [{ failure = '' }] = await (disks
-        ? runDisks(seed, { ...withoutQuorum, backups: Number(disks === 'hosts'), hasDisks: true }, disks)
+        ? runDisks(seed, { ...MAP, requireQuorum, backups: Number(disks !== 'one host'), hasDisks: true }, disks)
         : size
           ? runPartitions(seed, MAP, size)
-          : runKills(seed, withoutQuorum))
+          : runKills(seed, MAP))
       if (verdict.test(failure)) return `seed ${seed}: ${failure}`
     }
     return undefined

@@ -80,6 +80,9 @@ export function createProbes(node: ManagedNode, options: ProbeOptions = {}): Pro
     node.findings().some(({ code }) => code === 'ERR_LOCKED_OUT') ? "the cluster refuses the node's key" : undefined
   const whyStarting = (): string | undefined => {
     const { partition } = node as Partial<PartitionApi>
+    // In strict mode, a quorum needs the expected nodes, which an orchestrator may start only after this one is ready.
+    if (partition?.awaitsNodes === true && partition.overrulesLease)
+      for (const handle of pending.keys()) if (Reflect.get(handle, 'requiresQuorum') === true) pending.delete(handle)
     const lacksVote = partition?.isReady === false
     return pending.values().next().value ?? (lacksVote ? 'the node has no vote yet' : undefined)
   }

@@ -76,6 +76,7 @@ export class Ledger {
   /** Merges a map's record. Returns false if there is no room for it. */
   record(view: ViewRecord): boolean {
     const known = this.#views.get(view.ring)
+    if (known !== undefined && includes(known, view)) return true
     const next = mergeViews(view, known ?? view)
     const growth = sizeOf(next) - sizeOf(known)
     if (growth > 0 && this.#size + growth > MAX_RECORDED) return false
@@ -130,6 +131,18 @@ export function compareRosters(a: Roster, b: Roster): number {
 
 function sizeOf(view: ViewRecord | undefined): number {
   return view === undefined ? 0 : 1 + view.members.length
+}
+
+/** Returns whether a record has all that another has. Most merges are of that kind, and must not cost a new digest. */
+function includes(known: ViewRecord, view: ViewRecord): boolean {
+  const isSame = (member: ViewRecord['members'][number], i: number): boolean => {
+    const ours = known.members[i]
+    return ours?.machine === member.machine && ours.name === member.name && ours.hasExited === member.hasExited
+  }
+  const order = compareBallots(known.accepted, view.accepted)
+  return (
+    compareBallots(known.promised, view.promised) >= 0 && (order > 0 || (order === 0 && view.members.every(isSame)))
+  )
 }
 
 function mergeViews(a: ViewRecord, b: ViewRecord): ViewRecord {
