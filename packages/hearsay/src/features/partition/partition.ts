@@ -8,7 +8,6 @@ import { PARTITION_PROTOCOL } from './protocol/protocol.ts'
 import type { Finding } from '../../transport/ports.ts'
 import { watchIncompatible } from '../../plugin-api/context.ts'
 import type { Identity } from '../../plugin-api/snapshot-records.ts'
-import { quorum, type Voting } from '../quorum/index.ts'
 import { FormerVoters } from './former-voters.ts'
 import type { BrokenLink, PartitionEvent, PartitionView } from './partition-api.ts'
 
@@ -32,6 +31,12 @@ export interface DataRepair {
   resume(): void
 }
 
+/** What the guard tells the quorum of maps, singletons and rings. */
+interface QuorumHooks {
+  awaitFormerVoters(names: readonly string[]): void
+  onForgetMissing(): void
+}
+
 /**
  * Tracks whether this node is in the majority of its cluster and whether it is allowed to write. Available as
  * `node.partition`.
@@ -44,7 +49,7 @@ export class Partition {
   readonly #context: PluginContext<PartitionEvent>
   readonly #guard: PartitionGuard
   readonly #repairs: DataRepair[] = []
-  readonly #voting: Voting
+  #quorum: QuorumHooks | undefined
   readonly #peers: ProtocolPeers
   readonly #former: FormerVoters
   /** From when on this node stops expecting that the other nodes start together with it. */
@@ -60,8 +65,6 @@ export class Partition {
     const progress = (): RepairProgress => totalProgress(this.#repairs)
     const { host, membership, node } = context
     membership.requireQuorum()
-    this.#voting = context.use(quorum).quorum
-    this.#voting.offerAsWitness()
     const mounted = context.mount(
       PARTITION_PROTOCOL,
       (env, peers) =>
@@ -89,7 +92,7 @@ export class Partition {
       const silent = former.silent()
       // Without stored votes, only a majority of the guard shows that no node's snapshot has voters that run elsewhere.
       const awaited = silent.length > 0 ? silent.map(([name]) => name) : ['the voters in its snapshot']
-      this.#voting.awaitFormerVoters(former.areRestored && context.settings.dataDir === undefined ? awaited : [])
+      this.#quorum?.awaitFormerVoters(former.areRestored && context.settings.dataDir === undefined ? awaited : [])
       for (const voter of silent) former.check(voter).catch(() => {}) // it stays silent
       if (former.areRestored) host.schedule(options.periodMs, watchFormer)
     }
@@ -205,8 +208,12 @@ export class Partition {
    */
   forgetMissing(): void {
     this.#context.run(() => this.#guard.removeMissing())
-    // A failure leaves the finding `ERR_NO_QUORUM` in place.
-    if (this.#voting.mayTakeOver && !this.#voting.hasQuorum) this.#voting.takeOver().catch(() => {})
+    this.#quorum?.onForgetMissing()
+  }
+
+  /** @internal Called by the quorum plugin, which only some nodes have. */
+  connect(quorum: QuorumHooks): void {
+    this.#quorum = quorum
   }
 
   /**

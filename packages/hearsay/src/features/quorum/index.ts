@@ -1,5 +1,6 @@
 import { checkNoOptions } from 'hearsay-common'
 import type { Plugin } from '../../node/plugin.ts'
+import { partition } from '../partition/index.ts'
 import type { QuorumApi } from './api.ts'
 import { Voting } from './voting.ts'
 
@@ -11,7 +12,17 @@ export type { Voting } from './voting.ts'
 /** The plugin behind `node.quorum`. Rings, maps and witnesses install it. */
 export const quorum: Plugin<{ readonly quorum: Voting }> = {
   name: 'quorum',
-  setup: (context) => ({ quorum: new Voting(context) }),
+  setup(context) {
+    const guard = context.use(partition()).partition
+    const voting = new Voting(context)
+    if (guard !== undefined) voting.offerAsWitness()
+    guard?.connect({
+      awaitFormerVoters: (names) => voting.awaitFormerVoters(names),
+      // A failure leaves the finding `ERR_NO_QUORUM` in place.
+      onForgetMissing: () => void (voting.mayTakeOver && !voting.hasQuorum && voting.takeOver().catch(() => {})),
+    })
+    return { quorum: voting }
+  },
 }
 
 /**
