@@ -55,7 +55,7 @@ async function ordinaryFaults(site: Site, victim: Server): Promise<void> {
   })
   await site.row(`${name} has a full disk`, [victim], async () => {
     const free = victim.fillDisk()
-    await outlast(site, other)
+    await Promise.all([victim.deploy(), outlast(site, other)]) // the new workers cannot create their files
     free()
   })
   await killAll(site, victim)

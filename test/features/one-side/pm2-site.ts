@@ -99,7 +99,8 @@ export class Site {
     const args = [HEARSAY, 'witness', '--join', this.a.ip, '--join', this.b.ip, '--data-dir', this.third.dataDir]
     let output = ''
     const onOutput = (text: string): unknown => (output += text)
-    this.third.run(args, { HEARSAY_KEY: this.a.variables['HEARSAY_KEY'] ?? '' }, onOutput).catch(() => {}) // it runs until the power fails
+    const variables = { HEARSAY_KEY: this.a.variables['HEARSAY_KEY'] ?? '' }
+    this.third.run(args, variables, onOutput).catch(() => {}) // it runs until the power fails
     await waitUntil('the witness votes', () => output.includes('is a voter'), { timeoutMs: 30_000, seen: () => output })
   }
 }

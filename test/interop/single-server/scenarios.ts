@@ -175,7 +175,7 @@ function rollback(launchesOf: (app: Deployment) => Promise<Launch[]> | Launch[])
   }
 }
 
-/** Three servers stop together, and start one by one. Until the last one is back, a request may fail, but not miss a session. */
+/** Three servers stop together, and start one by one. Meanwhile a request may fail, but not miss a session. */
 async function staggeredStart(app: Deployment, { rounds, sessions }: Plan): Promise<void> {
   const launches = await threeServers(app)
   let servers: Server[] = await startTogether(app, launches)

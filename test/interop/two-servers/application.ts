@@ -3,7 +3,7 @@ import { type Block, blocksOf } from '../../docs/blocks.ts'
 import { inProject } from '../../support/project.ts'
 
 const GUIDE = 'docs/how-to/migrate-from-redis.md'
-/** A login saves explicitly, because an implicit save can fail after a 200. A request for each session would be slow. */
+/** A login saves explicitly, because an implicit save can fail after a 200. `/users` is for speed. */
 const ROUTES = `app.post('/login', (request, response, next) => {
   request.session.user = 'asha'
   request.session.save((error) => (error ? next(error) : response.json({})))

@@ -19,7 +19,7 @@ export type Variables = Readonly<Record<string, string>>
 
 const CRASH = "setTimeout(() => { throw new Error('a bad release') }, 500)\n"
 
-/** Creates the switch that connects the servers and their users. Call it on a private machine, before the first server. */
+/** Creates the switch that connects the servers and their users. Call it first, on a private machine. */
 export function createSwitch(): void {
   sh('ip link add lan up address 02:00:00:00:00:fe type bridge; ip address add 10.0.0.254/24 dev lan')
 }
