@@ -103,7 +103,7 @@ export class Visitors {
   async #judge(server: Server, request: () => Promise<void>, isWrite: boolean): Promise<void> {
     const period = this.#periods.get(server)
     const startedAt = performance.now()
-    const failure = await request().catch(describe)
+    const failure = await request().then(() => undefined, describe)
     if (period === undefined || period !== this.#periods.get(server)) return
     if (period.duty === 'refuse')
       return this.expect(!isWrite || failure !== undefined, `${server.name} has confirmed a write`)
@@ -143,5 +143,5 @@ export class Visitors {
 
 /** Leaves out the page around an error of Express, and its stack. */
 function describe({ message, cause }: Error): string {
-  return `${message.replace(/<!DOCTYPE.*<pre>|<br>.*/gs, '')}${cause === undefined ? '' : ` (${String(cause)})`}`
+  return `${message.replace(/<!DOCTYPE.*<pre>|<br>.*/gs, '')}${cause instanceof Error ? ` (${cause.message})` : ''}`
 }
