@@ -211,7 +211,7 @@ export async function runDisks(
   const startWithoutSeeds = async (some: readonly Worker[]): Promise<void> => {
     await startAll(some, 50)
     await net.sleep(200)
-    if (setup.requireQuorum) return void (await net.sleep(pick([2, 10, 45], random) * SECOND))
+    if (setup.requireQuorum) return net.sleep(pick([2, 10, 45], random) * SECOND)
     for (const { node } of running()) node?.bootstrap() // after a power cut, the seeds are silent
     await recover()
   }
@@ -225,7 +225,8 @@ export async function runDisks(
     const split = (next: number[]): void => {
       heal()
       far = next.length < hosts.length ? next : []
-      heal = far.length > 0 ? net.partition(nodesOn(far), nodesOn(hosts.filter((host) => !far.includes(host)))) : () => {}
+      heal =
+        far.length > 0 ? net.partition(nodesOn(far), nodesOn(hosts.filter((host) => !far.includes(host)))) : () => {}
     }
     const boot = async (some: readonly Worker[]): Promise<void> => {
       for (const worker of some.filter(({ workload }) => workload === undefined)) {
@@ -316,7 +317,7 @@ export async function runDisks(
         if (!setup.requireQuorum) return
         // If the lost disk was needed for the quorum, only an operator can say that it will not return.
         await net.sleep(QUIET_MS)
-        const { quorum } = workers.find((worker) => worker.host !== host)?.node as MapNode
+        const { quorum } = (workers.find((worker) => worker.host !== host) as Worker).node as MapNode
         if (!quorum.status().hasQuorum) await quorum.takeOver()
       })
     },

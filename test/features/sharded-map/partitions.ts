@@ -47,9 +47,7 @@ export async function runPartitions(
     side.every(({ node, workload }) => {
       const alive = node.members().filter(({ status }) => status !== 'failed')
       const isComplete = side.every((other) => alive.some(({ name }) => name === other.node.name))
-      return (
-        isComplete && alive.length === side.length && node.quorum.status().hasQuorum && workload?.isReady !== false
-      )
+      return isComplete && alive.length === side.length && node.quorum.status().hasQuorum && workload?.isReady !== false
     })
   /** Returns whether the condition has held for a second, within `ms`. */
   const lasts = async (condition: () => boolean, ms: number): Promise<boolean> => {
@@ -112,7 +110,11 @@ export async function runPartitions(
     for (const [client, name] of names.entries()) {
       const weight = client < owners ? 1 : pick([0, undefined], random)
       const plugins = weight === undefined ? [witness()] : []
-      const node = await net.createNode({ name, join: names, plugins: [...mapPlugins(), ...plugins] as ReturnType<typeof mapPlugins> })
+      const node = await net.createNode({
+        name,
+        join: names,
+        plugins: [...mapPlugins(), ...plugins] as ReturnType<typeof mapPlugins>,
+      })
       node.on('warning', ({ code, message }) => code === 'ERR_INTERNAL' && problems.push(message))
       net.jumpClock(node, randomInt(random, 3600) * SECOND)
       const options = { weight, retry: () => net.sleep(isSplit ? 200 : 5 + latency) }

@@ -102,7 +102,11 @@ async function runWorld(seed: number): Promise<Omit<Outcome, 'states'>> {
     violations: ({ map }) => ((operations = (map as MapHistory).operations.length), []),
   }
   const checkers = [...MAP_RUN_CHECKERS, counter]
-  const outcome = await runPlan({ ...plan, hasQuorum: setup.requireQuorum, map: setup, isStrict: seed % 16 === 0 }, {}, checkers)
+  const outcome = await runPlan(
+    { ...plan, hasQuorum: setup.requireQuorum, map: setup, isStrict: seed % 16 === 0 },
+    {},
+    checkers,
+  )
   return label(outcome, operations)
 }
 
@@ -154,4 +158,3 @@ export async function runKills(seed: number, setup: MapSetup): Promise<[RunOutco
   const [failure = stall ?? undefined] = mapViolations(history, faults, net.now)
   return [{ nodes: members.length, faults: 6, traceHash: net.traceHash, failure }, history.operations.length]
 }
-

@@ -56,7 +56,9 @@ export class MapWorkload {
     this.#now = now
     this.#client = client
     this.#member = history.members[client] = member
-    const map = node.shardedMap<number>(NAME, { backups, weight, ...(!requireQuorum && { requireQuorum }) }).on('loss', onLoss)
+    const map = node
+      .shardedMap<number>(NAME, { backups, weight, ...(!requireQuorum && { requireQuorum }) })
+      .on('loss', onLoss)
     this.handle = map
     this.#send = async (operation) => {
       const { key, input } = operation

@@ -214,7 +214,13 @@ const OPERATIONS: readonly FaultKind[] = [
   'limits',
 ]
 /** The kinds that can consist of more than one fault. */
-const MULTIPLE: readonly FaultKind[] = [...CHANGES_IN_PARTITIONS, 'mass scale-down', 'lost disks', ...SCENARIOS, 'paused holders']
+const MULTIPLE: readonly FaultKind[] = [
+  ...CHANGES_IN_PARTITIONS,
+  'mass scale-down',
+  'lost disks',
+  ...SCENARIOS,
+  'paused holders',
+]
 
 /** Returns whether nothing goes wrong in a round. Such a round has no excuses. */
 export function isGraceful(faults: readonly Fault[]): boolean {
@@ -264,7 +270,14 @@ function enlarged(plan: Plan, random: () => number): Plan {
   const first = pick(hasState ? (['paused holders', 'start in a partition'] as const) : kinds, random)
   const faults = [first, 'late joiner' as const].map((kind) => faultOf(kind, 0, [13 * SECOND, 27 * SECOND], random))
   const workload = hasState ? 'mixed' : plan.workload
-  return { ...plan, nodes: 33 + randomInt(random, 4), workload, hasQuorum: workload === 'sharding', hasGauges: false, faults }
+  return {
+    ...plan,
+    nodes: 33 + randomInt(random, 4),
+    workload,
+    hasQuorum: workload === 'sharding',
+    hasGauges: false,
+    faults,
+  }
 }
 
 function faultOf(kind: FaultKind, round: number, durations: readonly number[], random: () => number): Fault {
@@ -292,9 +305,22 @@ function membershipPlanOf(seed: number, random: () => number): Plan {
 
 /** All features share the nodes and their connections. */
 function everythingPlanOf(seed: number, random: () => number): Plan {
-  const kinds = [...MESSAGE_FAULTS, ...PARTIAL_PARTITIONS, ...DISK_FAULTS, 'deploys' as const, 'paused holders' as const]
+  const kinds = [
+    ...MESSAGE_FAULTS,
+    ...PARTIAL_PARTITIONS,
+    ...DISK_FAULTS,
+    'deploys' as const,
+    'paused holders' as const,
+  ]
   const faults = [0, 0, 1, 1].map((round) => faultOf(pick(kinds, random), round, SHORT_MS.slice(1, 5), random))
-  return { seed, nodes: pick([3, 3, 3, 4], random), ...networkOf(random), workload: 'everything', hasQuorum: true, faults }
+  return {
+    seed,
+    nodes: pick([3, 3, 3, 4], random),
+    ...networkOf(random),
+    workload: 'everything',
+    hasQuorum: true,
+    faults,
+  }
 }
 
 /** Most clusters are small, because they are cheap and lose a larger share to each fault. */

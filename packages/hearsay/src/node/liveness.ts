@@ -24,7 +24,10 @@ export interface SilentMember extends Process {
 export interface LivenessContext {
   readonly swim: {
     readonly layer: Swim
-    on<T extends MembershipEvent['type']>(type: T, listener: (event: MembershipEvent & { readonly type: T }) => void): void
+    on<T extends MembershipEvent['type']>(
+      type: T,
+      listener: (event: MembershipEvent & { readonly type: T }) => void,
+    ): void
   }
   now(): number
   /** Runs an action on the layers, unless the node has closed. */

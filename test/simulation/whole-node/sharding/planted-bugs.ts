@@ -50,7 +50,9 @@ function takeTimeoutForConsent(): () => void {
 /** Turns `requireQuorum` off, so that each side of a partition serves everything. */
 function ignoreQuorum(node: HearsayNode): void {
   changeRingOptions(node, (options) => ({ ...options, requireQuorum: false }))
-  wrap(node as typeof node & ShardingNode, 'singleton', (start, name, task) => start(name, task, { requireQuorum: false }))
+  wrap(node as typeof node & ShardingNode, 'singleton', (start, name, task) =>
+    start(name, task, { requireQuorum: false }),
+  )
 }
 
 /** At least one bug for each checker of the ring, the singleton and the cache. */

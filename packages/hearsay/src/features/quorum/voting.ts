@@ -356,7 +356,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     })
     void context.joined.then(() => {
       this.#hasJoined = true
-      this.#update()
+      return this.#update()
     })
     context.diagnose(() => (this.isCutOff ? [this.problem] : []))
     context.hook('start', () => void this.#attach())

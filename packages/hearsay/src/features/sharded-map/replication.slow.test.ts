@@ -629,7 +629,10 @@ describe('a faulty member of a sharded map', () => {
       const { net, members, add, all } = await start(3, QUORUM)
       await all((key) => members[0].map.set(key, 1))
       const forged = { ring: 'map:m', promised: { number, digest: 1 }, accepted: { number: 0, digest: 0 }, members: [] }
-      const stateOf = Object.getOwnPropertyDescriptor(Ledger.prototype, 'state')?.get as () => Ledger['state']
+      const stateOf = Reflect.get(
+        Object.getOwnPropertyDescriptor(Ledger.prototype, 'state') as object,
+        'get',
+      ) as () => Ledger['state']
       const forging = vi.spyOn(Ledger.prototype, 'state', 'get').mockImplementation(function (this: Ledger) {
         return { ...stateOf.call(this), views: [forged] }
       })

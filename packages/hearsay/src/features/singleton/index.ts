@@ -45,12 +45,18 @@ function ringElection(owners: OpenRing, key: string, self: string, lock?: () => 
       if (!(await owners.untilServing(CLAIM_TIMEOUT_MS))) return undefined
       // All members now know that the key stays on this node.
       const held = await lock?.()
-      if (lock !== undefined && held === undefined) return void (await owners.nextChange({ timeoutMs: LOCK_RETRY_MS }))
+      if (lock !== undefined && held === undefined) {
+        await owners.nextChange({ timeoutMs: LOCK_RETRY_MS })
+        return undefined
+      }
       const unlock = (): void => void held?.close().catch(() => {})
       const hold = await owners.acquire(key).catch(() => undefined)
-      if (hold === undefined) return void unlock()
+      if (hold === undefined) {
+        unlock()
+        return undefined
+      }
       hold.signal.addEventListener('abort', listener) // the `change` event follows a turn later
-      return { release: () => void (unlock(), hold.release()) }
+      return { release: () => (unlock(), hold.release()) }
     },
     owner: () => (owners.members().length === 0 ? undefined : owners.owner(key)),
     close: async (options) => (await owners.drain(options).finally(() => owners.stop())).unconfirmed.length === 0,

@@ -396,7 +396,7 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     const isRetryDue = now >= this.#retryAt && (isOpen || needsCensus)
     // A member that has closed its rings only answers.
     if (this.#need === 'none' && this.#self.role === ROLES.member && !isOpen) this.#renewAt = Number.POSITIVE_INFINITY
-    const isRenewalDue = now >= this.#renewAt || (isEmptied && lease.remainingMs <= 0)
+    const isRenewalDue = now >= this.#renewAt || (isEmptied && lease.remainingMs <= 0 && this.#need !== 'none')
     if (this.#isRoundDue || isRenewalDue || (isRetryDue && (!isOpen || last === undefined))) {
       if (this.#isRoundDue || !isRetryDue) this.#retryMs = RETRY.minMs
       if (others.some(({ instance, hasLock }) => hasLock && !this.peers.isLive(instance)))

@@ -533,7 +533,7 @@ export class Ownership implements ShardOwnership {
     for (const instance of status.left) this.#context.gone.set(instance, true)
     if (!status.isOpen) this.#awaitSuccessors(peer, status.members)
     if (status.seen > 0 || status.members.length > 0)
-      peer.missing = status.isOpen ? status.members : status.members.filter(({ version }) => version === 0)
+      peer.missing = status.isOpen ? status.members : status.members.filter((member) => member.version === 0)
     peer.digest = status.digest
     peer.isWithheld &&= status.isOpen
     peer.held = held

@@ -35,7 +35,7 @@ export function* readRegister(
     if (history.latest < register.lostBelow && (history.latest > 0 || members.length > 0)) {
       const others = members.filter(({ machine }) => machine !== self.machine)
       const names = others.length > 0 ? others : [{ name: 'the vanished members', machine: 0 }]
-      return void reportLoss(replica, { number: register.lostBelow, digest: 0 }, names.map(standInFor))
+      return reportLoss(replica, { number: register.lostBelow, digest: 0 }, names.map(standInFor))
     }
     if (history.includes(accepted)) return record
     const isBusy = members.length > 0 && (yield* recovery.search(new Set(change.present)))
@@ -50,7 +50,7 @@ export function* readRegister(
       register.isGivenUp(machine, accepted.number) ||
       recovery.hasClosed({ instance: machine, hasDisk })
     recovery.setAwaited(absent.filter((member) => !isGone(member)).map(standInFor))
-    if (recovery.awaited.length === 0) return void reportLoss(replica, accepted, absent.map(standInFor))
+    if (recovery.awaited.length === 0) return reportLoss(replica, accepted, absent.map(standInFor))
     yield* recovery.waitTicks(RETRY_TICKS)
   }
 }
@@ -97,7 +97,11 @@ function* exchange(
 }
 
 /** Adds a view whose members are all gone. In the next view change, every member drops its older copies, and reports that. */
-function reportLoss({ history, viewChanger, self }: RegisterUser, ballot: Ballot, gone: readonly ViewMember[]): void {
+function reportLoss(
+  { history, viewChanger, self }: RegisterUser,
+  ballot: Ballot,
+  gone: readonly ViewMember[],
+): undefined {
   for (const { id } of gone) history.exited.add(id)
   history.add(
     new View(
