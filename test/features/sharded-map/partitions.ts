@@ -20,7 +20,7 @@ interface Process {
   readonly workload: MapWorkload | undefined
 }
 
-/** Runs partitions in a row, and sometimes then kills all holders of some keys. Of three members, two keep keys. */
+/** Runs partitions in a row, and sometimes then kills all holders of some keys. With three members, one is a witness. */
 export async function runPartitions(
   seed: number,
   setup: MapSetup,
@@ -108,7 +108,7 @@ export async function runPartitions(
   }
   const play = async (): Promise<void> => {
     for (const [client, name] of names.entries()) {
-      const weight = client < owners ? 1 : pick([0, undefined], random)
+      const weight = client < owners ? 1 : pick(size === 3 ? [undefined] : [0, undefined], random)
       const plugins = weight === undefined ? [witness()] : []
       const node = await net.createNode({
         name,

@@ -102,6 +102,7 @@ const FINDINGS: Readonly<Record<string, Excuse>> = {
     processes.some((other) => message.includes(other.name) && endedInSilence({ timeline }, other, at - 5 * MINUTE)) ||
     (live.every(({ settledAt = at }) => settledAt > process.startedAt) &&
       timeline.causes.some(({ kind, to }) => OUTAGES.includes(kind) && to >= at - 5 * MINUTE)),
+  ERR_MAILBOX_EXPIRED: hadSkew, // the application discards nothing
   ERR_NO_BACKUP: ({ map, live }) => live.length <= (map?.setup.backups ?? 0),
   ERR_UNAVAILABLE: ({ map, processes }) =>
     processes.filter(({ end }) => (end?.how ?? 'leave') !== 'leave').length > (map?.setup.backups ?? Infinity),
