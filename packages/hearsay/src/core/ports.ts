@@ -247,6 +247,8 @@ export interface ViewRegister extends Pick<QuorumLease, 'cluster'> {
   read(ring: string): ViewRecord | undefined
   /** Returns whether an operator or a platform has declared a missing machine gone, with its copies from some view. */
   isGivenUp(machine: number, view: number): boolean
+  /** Returns whether it was an operator who gave the machine up. */
+  isTakenOver(machine: number, view: number): boolean
   /** Returns how long the voters have not heard from a process, in milliseconds. */
   silentMs(instance: number): number
 }

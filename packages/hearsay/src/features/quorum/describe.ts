@@ -2,7 +2,7 @@ import { escapeForTerminal } from 'hearsay-common'
 import type { Finding } from '../../transport/ports.ts'
 import type { QuorumVoter } from './api.ts'
 import type { QuorumLayer } from './protocol/quorum-layer.ts'
-import { isMajority, type Machine } from './protocol/roster.ts'
+import { isMajority, type Machine, type Roster } from './protocol/roster.ts'
 
 /** Explains the command that gives missing machines up. */
 export const TAKE_OVER = 'run "hearsay take-over" or call node.quorum.takeOver()'
@@ -12,7 +12,11 @@ const ADD_WITNESS = 'start "hearsay witness" on a third machine'
 export type Problem = Pick<Finding, 'code' | 'message' | 'advice'>
 
 /** Describes the voters. @param own - The machine of this node. */
-export function describeVoters({ ledger: { roster }, peers }: QuorumLayer, own: Machine | undefined): QuorumVoter[] {
+export function describeVoters(
+  { ledger, peers }: QuorumLayer,
+  own: Machine | undefined,
+  roster: Roster = ledger.roster,
+): QuorumVoter[] {
   const { voters } = roster
   const live = new Set(voters.flatMap(({ id }) => (id === own?.id || peers.on(id).length > 0 ? id : [])))
   return voters.map((voter, i) => {

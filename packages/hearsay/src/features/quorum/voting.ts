@@ -173,13 +173,13 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     this.#context.assertOpen()
     if (!this.mayTakeOver)
       throw new HearsayError('ERR_NO_QUORUM', 'only a member that keeps keys, or runs a singleton, can take over')
-    const missing = this.status().voters.filter(({ isLive }) => !isLive)
+    const before = this.#layer.ledger.roster
     proposer.order = 'take over'
     this.#context.membership.seeding.stopWaiting()
     this.#update()
     try {
       if (await this.#waiters.wait(() => proposer.order === undefined && this.term > 0, { signal, timeoutMs }))
-        return { missing }
+        return { missing: describeVoters(this.#layer, this.#machine, before).filter(({ isLive }) => !isLive) }
     } finally {
       proposer.order = undefined
     }
@@ -201,9 +201,12 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
   }
 
   isGivenUp(machine: number, view: number): boolean {
+    return this.isTakenOver(machine, view) || this.#listing.isDelisted({ id: machine })
+  }
+
+  isTakenOver(machine: number, view: number): boolean {
     const { takeover } = this.#layer.ledger.roster
-    const isTakenOver = takeover !== undefined && view < takeover.below && !takeover.survivors.includes(machine)
-    return isTakenOver || this.#listing.isDelisted({ id: machine })
+    return takeover !== undefined && view < takeover.below && !takeover.survivors.includes(machine)
   }
 
   silentMs(instance: number): number {

@@ -45,7 +45,7 @@ export class MapFindings {
 
   /** Returns the error for a key whose shard is `unavailable`. */
   unavailable(): HearsayError {
-    const problem = `all copies of a key in ${this.#context.settings.subject} are on members that have failed`
+    const problem = `all copies of a key in ${this.#context.settings.subject} are on members that have failed, or have closed the map`
     return new HearsayError('ERR_UNAVAILABLE', `${problem} (${this.#listAwaited()}): ${this.#advice}`)
   }
 

@@ -237,7 +237,10 @@ export class Proposer {
     const { env, owner, ledger } = this.#context
     const { roster } = ledger
     const { machine } = this.#context.self()
-    const desired = authority === 'quorum' ? this.desired : [machine]
+    // A takeover among live voters only gives up missing copies, and must not leave one machine with the only vote.
+    const keepsVoters = authority === 'quorum' || (authority === 'operator' && isMajority(roster, this.#liveMachines))
+    const chosen = keepsVoters ? this.desired : []
+    const desired = chosen.length > 0 || authority === 'quorum' ? chosen : [machine]
     if (authority === 'quorum' && (desired.length === 0 || hasVoters(roster, desired))) return undefined
     const isForced = authority !== 'quorum' && authority !== 'founding'
     const number = roster.number + (isForced ? JUMP.rosters : 1)
@@ -248,7 +251,9 @@ export class Proposer {
     if (authority === 'quorum') return { ...roster, number, voters }
     const seconds = Math.min(Math.max(0, Math.floor(owner.wallClock() / 1000)) + 1, 0xffff_ffff)
     const views = Array.from(ledger.views.values(), ({ promised }) => promised.number)
-    const floor = views.reduce((max, next) => Math.max(max, next), Math.max(seconds, roster.floor)) + JUMP.views
+    const highest = views.reduce((max, next) => Math.max(max, next), Math.max(seconds, roster.floor))
+    // If operators take over on two sides, the views of one must still come after those of the other.
+    const floor = highest + JUMP.views + (isForced ? env.random() % JUMP.views : 0)
     // A cluster with disks prevails over one without, and otherwise the older one.
     const newId =
       (machine.storage === STORAGES.memory ? ID.inMemory : 0) + seconds * ID.second + (env.random() % ID.second)
