@@ -1,11 +1,13 @@
+import { pathToFileURL } from 'node:url'
+import { WorkerPool } from '../../../packages/lab/src/workers/worker-pool.ts'
 import { checkProcesses } from '../../features/one-side/processes.ts'
 import { SCENARIOS } from '../../features/one-side/scenarios.ts'
-import { runScenario } from '../../features/one-side/trial.ts'
+import { builtScript } from '../../support/project.ts'
 import { replayedSeed } from '../../support/seed.ts'
 import type { Check } from '../check.ts'
 
-/** The numbers of workers on each machine, and the step between the scenarios that run. */
-const SIZES = { small: { layouts: [2], step: 8 }, full: { layouts: [1, 2, 3], step: 1 } } as const
+/** The step between the scenarios that run. */
+const STEPS = { small: 8, full: 1 } as const
 
 /** Plays the scenarios of `test/features/one-side`. `HEARSAY_SCENARIO` selects those whose title contains its text. */
 export const check: Check = {
@@ -15,26 +17,27 @@ export const check: Check = {
   async run(size, report, signal) {
     const selection = process.env['HEARSAY_SCENARIO']
     const seed = replayedSeed() ?? 1
-    const { layouts, step } = SIZES[size]
-    let runs = 0
-    let answers = 0
-    for (const [name, scenario] of SCENARIOS.filter((_, i) => i % step === 0)) {
-      for (const workers of layouts) {
-        const title = `${name} (${workers} per machine)`
-        if (!title.includes(selection ?? '')) continue
-        signal.throwIfAborted()
-        report.progress(title)
-        runs++
-        answers += await runScenario(scenario, seed, workers).catch((error: unknown) => {
-          const replay = `HEARSAY_SEED=${seed} HEARSAY_SCENARIO='${title}' npm run verify -- one-side`
-          report.expect(false, `${title}: ${String(error)}\n  replay: ${replay}`)
-          return 0
-        })
-      }
+    const names = SCENARIOS.flatMap(([name], i) =>
+      i % STEPS[size] === 0 && name.includes(selection ?? '') ? name : [],
+    )
+    const script = pathToFileURL(builtScript('test/features/one-side/scenario-worker.js'))
+    // The real processes mostly wait, and get the other core.
+    await using pool = new WorkerPool<[string, number], number | string>(script, { signal, threads: 1 })
+    const play = async (name: string): Promise<number> => {
+      const result = await pool.run([name, seed])
+      const replay = `HEARSAY_SEED=${seed} HEARSAY_SCENARIO='${name}' npm run verify -- one-side`
+      report.expect(typeof result === 'number', `${name}: ${result}\n  replay: ${replay}`)
+      return typeof result === 'number' ? result : 0
     }
-    report.expect(runs > 0, `no scenario matches "${selection}"`)
-    report.figure('scenarios in virtual time', runs)
-    report.figure('checked answers', answers)
-    if (selection === undefined) await checkProcesses(report, size, signal)
+    const [answers] = await Promise.all([
+      Promise.all(names.map(play)),
+      selection === undefined ? checkProcesses(report, size, signal) : undefined,
+    ])
+    report.expect(names.length > 0, `no scenario matches "${selection}"`)
+    report.figure('scenarios in virtual time', names.length)
+    report.figure(
+      'checked answers',
+      answers.reduce((sum, count) => sum + count, 0),
+    )
   },
 }
