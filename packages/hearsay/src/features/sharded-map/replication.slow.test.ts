@@ -6,6 +6,7 @@ import { SessionStore } from '../../adapters/express-session/index.ts'
 import { candidate } from '../../core/placement.ts'
 import { VirtualHost } from '../../testing/virtual-host.ts'
 import { VirtualSocket } from '../../testing/virtual-tcp.ts'
+import { witness } from '../quorum/index.ts'
 import { Ledger } from '../quorum/protocol/ledger.ts'
 import { Ownership } from '../ring/protocol/ownership.ts'
 import { Connections } from './connections.ts'
@@ -93,31 +94,28 @@ describe('a sharded map with requireQuorum', () => {
   )
 
   // regression: quorum-map-loses-writes-with-a-tie-breaker
-  it.each(['has weight 0', 'lacks the plugin'])(
-    'keeps its writes through two partitions, if a voter %s',
-    async (kind) => {
-      const { net, add, all } = await start(0)
-      const voter = { partition: { expected: 3 } }
-      const a = await add(QUORUM, voter)
-      const b = await add(QUORUM, voter)
-      const third =
-        kind === 'has weight 0'
-          ? (await add({ ...QUORUM, weight: 0 }, voter)).node
-          : await net.createNode({ ...voter, join: 'n0' })
-      await net.settle(Promise.all([a.map.ready(), b.map.ready()]))
-      await all((key) => a.map.increment(key))
-      net.partition([a.node], [b.node, third])
-      await net.advance(10_000)
-      await all((key) => b.map.increment(key))
-      net.heal()
-      net.partition([b.node], [a.node, third])
-      await net.advance(15_000)
-      expect(new Set(await all((key) => a.map.increment(key).catch(codeOfError)))).toEqual(new Set(['ERR_EMPTY_RING']))
-      net.heal()
-      await net.advance(15_000)
-      expect(new Set(await all((key) => a.map.get(key)))).toEqual(new Set([2]))
-    },
-  )
+  it.each(['has weight 0', 'is a witness'])('keeps its writes through two partitions, if a voter %s', async (kind) => {
+    const { net, add, all } = await start(0)
+    const voter = { partition: { expected: 3 } }
+    const a = await add(QUORUM, voter)
+    const b = await add(QUORUM, voter)
+    const third =
+      kind === 'has weight 0'
+        ? (await add({ ...QUORUM, weight: 0 }, voter)).node
+        : await net.createNode({ ...voter, join: 'n0', plugins: [witness()] })
+    await net.settle(Promise.all([a.map.ready(), b.map.ready()]))
+    await all((key) => a.map.increment(key))
+    net.partition([a.node], [b.node, third])
+    await net.advance(10_000)
+    await all((key) => b.map.increment(key))
+    net.heal()
+    net.partition([b.node], [a.node, third])
+    await net.advance(15_000)
+    expect(new Set(await all((key) => a.map.increment(key).catch(codeOfError)))).toEqual(new Set(['ERR_EMPTY_RING']))
+    net.heal()
+    await net.advance(15_000)
+    expect(new Set(await all((key) => a.map.get(key)))).toEqual(new Set([2]))
+  })
 
   it('keeps serving while a member crashes again and again just after its start', async () => {
     const { net, members, add } = await start(3, QUORUM)
@@ -137,7 +135,7 @@ describe('a sharded map with requireQuorum', () => {
   it('starts again as empty after all its members have left, while the voters stay', async () => {
     const { net, add } = await start(0)
     const voter = { partition: { expected: 3 }, join: 'v0' }
-    for (const name of ['v0', 'v1', 'v2']) await net.createNode({ ...voter, name })
+    for (const name of ['v0', 'v1', 'v2']) await net.createNode({ ...voter, name, plugins: [witness()] })
     const old = await add(QUORUM, voter)
     await net.settle(
       old.map
