@@ -48,7 +48,8 @@ await step('a release that crashes', async () => {
 })
 await step('a full disk', async () => {
   const free = sick.fillDisk()
-  await sleep(15_000)
+  // The previous deploy is still deleting the copies of its old workers, which frees space.
+  for (let i = 0; i < 5; i++) await sleep(3000).then(() => sick.fillDisk())
   await sick.deploy()
   await visitors.verify(sick)
   free()
