@@ -154,7 +154,9 @@ function hadFault(
     holders.size !== 1 ||
     new Set(names).size > 1 ||
     !holders.has(owners.findLast((owner) => owner.at <= rejection.at)?.client ?? -1)
-  const parties = new Set([client, ...holders, ...owners.map((owner) => owner.client)])
+  // A key's last receiver is still its owner after a crash, also for a caller that has not heard of the move.
+  const receiver = entriesOf(history.entries, 'received').findLast((one) => one.key === key && one.at <= at)
+  const parties = new Set([client, ...holders, ...owners.map((owner) => owner.client), receiver?.client ?? client])
   const kinds: Disturbance['kind'][] = ['absence', 'pause', 'crash', 'heavy loss', 'minority']
   if (rejection.code === 'ERR_MEMBER_LOST') kinds.push('reset')
   const needsOthers = ({ kind }: Disturbance): boolean =>

@@ -19,6 +19,8 @@ import type { Round } from './round.ts'
 /** The delay per process that should propose before this one, up to three, and the wait for another process's ballot. */
 const DELAY = { rankMs: 100, rivalMs: 250 } as const
 const MAX_RIVAL_DELAYS = 4
+/** A machine becomes a voter only if it was heard within this many renewals. Another member may have seen it fail. */
+const HEARD_RENEWALS = 2.5
 /** A newcomer votes after this time even if its exit could not be proven, in milliseconds. */
 const UNWATCHED_MS = 2000
 /** How far a takeover raises the numbers of rosters and views. No machine that went on alone has used that many. */
@@ -101,7 +103,7 @@ export class Proposer {
     add(this.#context.self(), this.#zone, true)
     for (const { id, status, zone, heardAt, joinedAt } of peers.known) {
       const isWatched = owner.isWatched(id) || now - joinedAt >= UNWATCHED_MS
-      add(status, zone, isWatched && status.hasHadLease && now - heardAt < owner.leaseMs)
+      add(status, zone, isWatched && status.hasHadLease && now - heardAt < HEARD_RENEWALS * owner.renewMs)
     }
     return chooseVoters(voters, [...candidates.values()])
   }
