@@ -246,6 +246,7 @@ export class Cluster {
     if (how !== 'leave') return this.kill(application, how)
     const leaving = application.leave()
     this.#onEnd()
+    this.#onChange()
     await leaving
     this.history.timeline.exit(application.process)
     this.#onChange()
