@@ -6,6 +6,7 @@ const GUIDE = 'docs/how-to/migrate-from-redis.md'
 /** A login saves explicitly, because an implicit save can fail after a 200. `/users` is for speed. */
 const ROUTES = `app.post('/login', (request, response, next) => {
   request.session.user = 'asha'
+  if ('large' in request.query) request.session.notes = 'x'.repeat(100_000)
   request.session.save((error) => (error ? next(error) : response.json({})))
 })
 app.post('/users', express.json(), async ({ body, sessionStore }, response) => {

@@ -49,7 +49,9 @@ await step('a release that crashes', async () => {
 await step('a full disk', async () => {
   const free = sick.fillDisk()
   // The previous deploy is still deleting the copies of its old workers, which frees space.
-  for (let i = 0; i < 5; i++) await sleep(3000).then(() => sick.fillDisk())
+  for (let i = 0; i < 5; i++) await sleep(2000).then(() => sick.fillDisk())
+  for (let i = 0; i < 40; i++) await healthy.request('POST', '/login?large') // more than the map's files have free
+  await sleep(5000)
   await sick.deploy()
   await visitors.verify(sick)
   free()
