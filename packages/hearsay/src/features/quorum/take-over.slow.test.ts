@@ -49,3 +49,14 @@ it('leaves the voters of a healthy cluster as they are', async () => {
   expect(await net.settle(b.node.quorum.takeOver())).toEqual({ missing: [] })
   expect(b.node.quorum.status().voters).toEqual(voters)
 })
+
+it('founds a cluster, although a seed stays silent', async () => {
+  const { net, add } = await start(0)
+  const silent = await net.createNode({ name: 'silent' })
+  net.cutPower(silent)
+  const { node, map } = await add({}, { join: silent.address })
+  await net.advance(60_000)
+  expect(node.quorum.status()).toEqual({ hasQuorum: false, voters: [] })
+  await net.settle(node.quorum.takeOver())
+  expect(await net.settle(map.set('key', 1))).toBe(true)
+})

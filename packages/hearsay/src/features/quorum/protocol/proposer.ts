@@ -261,7 +261,7 @@ export class Proposer {
       (machine.storage === STORAGES.memory ? ID.inMemory : 0) + seconds * ID.second + (env.random() % ID.second)
     const isOrdered = this.order === 'take over'
     const takeover = isOrdered ? { below: floor, survivors: [...this.#liveMachines] } : roster.takeover
-    if (isOrdered && authority === 'founding') this.order = undefined
+    if (isOrdered && authority === 'founding') this.order = 'found'
     const lostBelow = authority === 'vanished' ? floor : roster.lostBelow
     return { id: roster.id || newId, number, voters, floor, takeover, lostBelow }
   }
