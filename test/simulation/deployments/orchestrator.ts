@@ -251,7 +251,6 @@ export class Orchestrator {
       disk: slot.disk,
       snapshot: hasSnapshot && '/snapshot',
       partition: { expected: size },
-      // By default, a quorum lease lasts 2 seconds. The guide says to raise the tolerance if processes pause for longer.
       ...(this.#layout.steps.includes('pause') && { swim: { pauseToleranceMs: RAISED_TOLERANCE_MS } }),
     }
   }
