@@ -3,7 +3,7 @@ import { type Observations, Visitors } from '../../interop/two-servers/visitors.
 import { HEARSAY } from '../../support/project.ts'
 import { waitUntil } from '../../support/wait-until.ts'
 
-/** What the users have seen in one row. */
+/** The users' observations in one row. */
 export interface RowResult extends Observations {
   readonly name: string
   /** The last lines of each server. */

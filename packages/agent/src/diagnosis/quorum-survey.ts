@@ -11,7 +11,7 @@ export interface QuorumReport extends QuorumStatus {
   readonly mayTakeOver: boolean
 }
 
-/** What the members report about the voters. Members without the quorum plugin are left out. */
+/** The members' reports about the voters. Members without the quorum plugin are left out. */
 export interface QuorumSurvey {
   /** The most telling report comes first: see {@link rank}. */
   readonly reports: readonly QuorumReport[]
