@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { MINUTE, SECOND } from '../../simulation/whole-node/plan.ts'
 import { KEYS } from './counters.ts'
-import type { Machine, MachineOptions, Worker } from './site.ts'
+import { type Machine, type MachineOptions, SERVICE, type Worker } from './site.ts'
 import { type Scenario, type Trial, VERDICT_MS, WAIT_MS } from './trial.ts'
 import { recover } from './two-machines.ts'
 
@@ -196,6 +196,18 @@ for (const hasDataDir of [true, false]) {
       const absent = await servesAfterLoss(trial, rest, 0)
       if (victims.length === 1 && (count > 2 || from > 0)) assert.equal(absent, 0, 'keys with a backup were lost')
     }
+  }
+
+  scenarios[`${title}: DNS lists a new one only after another has gone silent`] = async (trial) => {
+    const [victim] = (await launch(trial, 3)) as [Machine]
+    const late = await trial.addContainer(hasDataDir)
+    late.hostNames = []
+    await trial.start(late)
+    await trial.serves([late])
+    trial.cutPower(victim)
+    await trial.net.advance(VERDICT_MS)
+    late.hostNames = [SERVICE]
+    await trial.undisturbed([late], WAIT_MS.exit, () => trial.net.advance(90 * SECOND))
   }
 
   scenarios[`${title}: the tie-breaker goes on alone, and then vanishes`] = async (trial) => {

@@ -74,7 +74,7 @@ export class Listing {
       this.#isPolling = false
       this.#polledAt = host.now()
       if (!node.isClosed) membership.seeding.lookUp()
-      if (!this.isValid || this.#owner.missing().some((machine) => !this.isDelisted(machine))) this.poll()
+      this.#pollIfNeeded()
     })
   }
 
@@ -91,6 +91,11 @@ export class Listing {
     const before = this.#omitted
     const spanOf = (id: number) => ({ from: before.get(id)?.from ?? startedAt, to: startedAt })
     if (hosts.has(own)) this.#omitted = new Map(omitted.map(({ id }) => [id, spanOf(id)]))
+    this.#pollIfNeeded()
     this.#owner.onChange()
+  }
+
+  #pollIfNeeded(): void {
+    if (!this.isValid || this.#owner.missing().some((machine) => !this.isDelisted(machine))) this.poll()
   }
 }
