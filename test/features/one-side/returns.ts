@@ -19,6 +19,10 @@ async function waits(trial: Trial, machine: Machine, message?: RegExp): Promise<
   await trial.refuses([machine], message)
 }
 
+function takeOver(trial: Trial, { workers }: Machine): Promise<unknown> {
+  return trial.net.settle((workers[0] as Worker).node.quorum.takeOver())
+}
+
 const scenarios: Record<string, Scenario> = {
   async 'an outage is followed by a kill of the tie-breaker'(trial) {
     const [a, b] = await trial.servers(['a', 'b'])
@@ -153,6 +157,54 @@ for (const firstName of ['a', 'b']) {
     }
   }
 
+  scenarios[`${firstName} stops cleanly, and takes over after the other has died`] = async (trial) => {
+    const [stopped, other] = await pair(trial)
+    await trial.stopLoad()
+    await trial.stop(stopped.workers)
+    await trial.net.advance(3 * SECOND)
+    trial.cutPower(other)
+    await trial.start(stopped)
+    await trial.net.advance(MINUTE)
+    await trial.refuses([stopped])
+    await takeOver(trial, stopped)
+    await trial.serves([stopped])
+    await recover(trial)
+  }
+
+  scenarios[`both disks are restored from copies of stopped machines, ${firstName} first`] = async (trial) => {
+    const machines = await pair(trial)
+    const backups = new Map<Machine, MemoryDisk>()
+    await trial.stopLoad()
+    for (const machine of machines) {
+      await trial.stop(machine.workers)
+      backups.set(machine, (machine.disk as MemoryDisk).clone())
+      await trial.start(machine)
+      await trial.ready(machines)
+      await trial.net.advance(10 * SECOND)
+    }
+    trial.cutPower(...machines)
+    for (const [machine, disk] of backups) machine.disk = disk
+    await recover(trial)
+  }
+
+  scenarios[`${firstName} takes over and dies, and then the other takes over`] = async (trial) => {
+    const [first, second] = await pair(trial)
+    await trial.stopLoad()
+    trial.cutPower(second)
+    await trial.net.advance(VERDICT_MS)
+    for (let i = 0; i < 2; i++) await takeOver(trial, first) // the second takeover must win against any number
+    await trial.serves([first])
+    trial.cutPower(first)
+    await trial.start(second)
+    await trial.net.advance(MINUTE)
+    await takeOver(trial, second)
+    await trial.ready([second])
+    await trial.acceptLoss(second)
+    for (let i = 0; i < 2; i++) await trial.serves([second])
+    await recover(trial)
+    assert.ok(trial.warnings.some(({ machine, message }) => machine === first && message.includes('taken over')))
+  }
+
   scenarios[`${firstName} returns with an empty disk under its old name`] = async (trial) => {
     const [wiped, other] = await pair(trial)
     await trial.shutDown(wiped)
@@ -172,7 +224,7 @@ for (const firstName of ['a', 'b']) {
     if (firstName === 'a') {
       await trial.net.advance(2 * MINUTE)
       await trial.refuses([wiped, other])
-      await trial.net.settle((other.workers[0] as Worker).node.quorum.takeOver())
+      await takeOver(trial, other)
     }
     await recover(trial)
   }

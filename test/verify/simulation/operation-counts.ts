@@ -17,8 +17,8 @@ const PAYLOAD = new Uint8Array(1024)
 type Counts = Record<(typeof KINDS)[number], number>
 
 /**
- * The cost of one operation among eight encrypted nodes, beyond that of an idle cluster. Lower a number when you have made
- * an operation cheaper. Raise one only if the change is worth that cost.
+ * The cost of one operation among eight encrypted nodes, beyond that of the last idle cluster above it. Lower a number
+ * when you have made an operation cheaper. Raise one only if the change is worth that cost.
  */
 const RECORDED = {
   'idle second': { datagrams: 30, writes: 0, bytes: 3399, timers: 32.2 },
@@ -28,12 +28,13 @@ const RECORDED = {
   'request of 1 KiB': { datagrams: 0, writes: 2.02, bytes: 2116, timers: 1.1 },
   'request of 1 MB': { datagrams: 0, writes: 34.98, bytes: 2_000_870, timers: 9.8 },
   'ring request': { datagrams: 0, writes: 1.78, bytes: 109, timers: 1.36 },
+  'cache invalidation': { datagrams: 14, writes: 0, bytes: 1051, timers: 2 },
+  'store write of 1 KiB': { datagrams: 0, writes: 8.6, bytes: 7746, timers: 3.71 },
+  'idle second with a map': { datagrams: 68, writes: 0, bytes: 8270, timers: 51.4 },
   'map read': { datagrams: 0, writes: 1.55, bytes: 69, timers: 1.13 },
   'map write of 1 KiB': { datagrams: 0, writes: 4.66, bytes: 2212, timers: 2.13 },
   'burst of 64 map reads': { datagrams: 0, writes: 14.12, bytes: 1460, timers: 51.54 },
   'web request with a rate limit and a session': { datagrams: 0, writes: 5.04, bytes: 384, timers: 3.63 },
-  'cache invalidation': { datagrams: 14, writes: 0, bytes: 1051, timers: 2 },
-  'store write of 1 KiB': { datagrams: 0, writes: 8.6, bytes: 7746, timers: 3.71 },
 } satisfies Record<string, Counts>
 
 type Node = Awaited<ReturnType<ReturnType<typeof createNetwork>['createNode']>>
@@ -62,6 +63,7 @@ const WORKLOADS: Readonly<Record<keyof typeof RECORDED, Workload>> = {
       return (index) => counters.request(`key ${index}`, 1)
     },
   },
+  'idle second with a map': { perSecond: 1, open: (node) => withMap(node, () => {}) },
   'map read': { perSecond: 100, open: (node) => withMap(node, (map, index) => map.get(`key ${index}`)) },
   'map write of 1 KiB': {
     perSecond: 100,
@@ -112,6 +114,7 @@ export const check: Check = {
     let idle: Counts | undefined
     for (const [name, recorded] of Object.entries(RECORDED)) {
       report.progress(name)
+      if (name.startsWith('idle')) idle = undefined
       const workload = WORKLOADS[name as keyof typeof RECORDED]
       const perSecond = await countPerSecond(workload)
       const figures = KINDS.map((kind) => {

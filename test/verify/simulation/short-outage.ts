@@ -6,7 +6,8 @@ import { reportTotals, seedCheck } from '../seed-check.ts'
 /** Cuts off a member, a host or the switch, or blocks two workers, in virtual time. */
 export const check: Check = seedCheck({
   name: 'short-outage',
-  title: 'in an outage of 3 to 25 s, no key of a map is read as absent or lost, and only the need for a quorum fails a call',
+  title:
+    'in an outage of 3 to 25 s, no key of a map is read as absent or lost, and only the need for a quorum fails a call',
   seeds: { small: 12, full: 400 },
   runSeed: runOutage,
   worker: 'test/simulation/deployments/short-outage-worker.js',

@@ -76,7 +76,7 @@ async function join(agent: Agent, seeds: readonly string[], isUrgent: boolean): 
   if (node.members().length > 0 && !isNameTaken()) return
   const advice = isNameTaken()
     ? 'end that command, or use another identity'
-    : 'check the address, the key and HEARSAY_LABEL'
+    : 'check that a member is running, and check the address, the key, HEARSAY_LABEL and HEARSAY_PORT_COUNT'
   const problem = escapeForTerminal(node.findings()[0]?.message ?? 'no seed has answered')
   await agent.close()
   throw new CliError(EXIT.unreachable, `${problem}; ${advice}`)

@@ -214,7 +214,8 @@ function checkVoters(members: readonly SurveyedMember[]): CheckOutcome {
 function checkQuorum({ quorum, reported }: Findings): CheckOutcome[] {
   const voters = quorum[0]?.voters ?? []
   const without = quorum.filter(({ hasQuorum }) => !hasQuorum).map(({ member }) => member)
-  const findings = reported.filter(({ code }) => code === 'ERR_NO_QUORUM')
+  const causes = without.length > 0 ? ['ERR_NO_QUORUM', 'ERR_FOREIGN_CLUSTER', 'ERR_NO_SEED'] : ['ERR_NO_QUORUM']
+  const findings = reported.filter(({ code }) => causes.includes(code))
   const outcomes = voters.length > 0 ? [describeVoters(voters)] : []
   // Every worker reports the same, so one finding stands for all that have its advice.
   const distinct = findings.filter((one, i) => findings.findIndex(({ advice }) => advice === one.advice) === i)
@@ -316,7 +317,10 @@ function checkVersions({ comparison }: Findings): CheckOutcome {
   const unsupported = comparison?.survey.unsupported ?? []
   const others = unsupported.length === 0 ? '' : `; Serf agents or older versions: ${list(unsupported)}`
   if (versions.length === 1) return ok(`${versions[0]} everywhere${others}`)
-  return warning(`${list(versions)} are in use${others}`, 'These versions are compatible; complete the upgrade')
+  return warning(
+    `${list(versions)} are in use${others}`,
+    'Complete the upgrade; the changelog says which versions can mix',
+  )
 }
 
 function checkNames({ histories, now }: Findings): CheckOutcome {

@@ -26,6 +26,8 @@ export interface FileSystem {
   freeBytes(path: string): Promise<number | undefined>
   /** Like {@link stat}, but blocking. For use while a node starts. */
   statSync(path: string): FileStatus | undefined
+  /** Like {@link list}, but blocking. For small folders. */
+  listSync(path: string): string[]
   /** Reads a whole file synchronously. Intended for use during node startup. */
   readFileSync(path: string): Uint8Array
   /** Returns the absolute form of a path. */

@@ -1,4 +1,4 @@
-import { readFileSync, type Stats, statSync } from 'node:fs'
+import { readdirSync, readFileSync, type Stats, statSync } from 'node:fs'
 import { type FileHandle as NativeHandle, mkdir, open, readdir, rename, rm, stat, statfs } from 'node:fs/promises'
 import { dirname, resolve, sep } from 'node:path'
 import { HearsayError } from '../error-classes.ts'
@@ -49,6 +49,7 @@ export const NODE_FILES: FileSystem = {
     const stats = statSync(path, { throwIfNoEntry: false })
     return stats && toFileStatus(stats)
   },
+  listSync: (path) => readdirSync(path),
   readFileSync: (path) => plainView(readFileSync(path)),
   resolve: (path) => resolve(path),
 }

@@ -363,12 +363,14 @@ class Mount implements FileSystem {
   }
 
   list(path: string): Promise<string[]> {
+    return attempt(() => this.listSync(path))
+  }
+
+  listSync(path: string): string[] {
     const prefix = absolute(`${path}/x`).slice(0, -1)
-    return attempt(() => {
-      const { files, folders } = this.#volume
-      const inside = [...files.keys(), ...folders.keys()].filter((name) => name.startsWith(prefix))
-      return [...new Set(inside.map((name) => name.slice(prefix.length).split('/')[0] as string))]
-    })
+    const { files, folders } = this.#volume
+    const inside = [...files.keys(), ...folders.keys()].filter((name) => name.startsWith(prefix))
+    return [...new Set(inside.map((name) => name.slice(prefix.length).split('/')[0] as string))]
   }
 
   syncFolderOf(path: string): Promise<void> {

@@ -85,6 +85,6 @@ function describeStatus(node: Witness): string {
   if (others.length === 0) return `${node.name} on ${node.address} is waiting for the servers`
   if (own !== undefined)
     return `${node.name} is a voter, with ${voters.flatMap((one) => (one === own ? [] : nameVoter(one))).join(', ')}`
-  if (voters.length === 0) return `${node.name} has joined, and waits for a member to open a map or a singleton`
-  return `${node.name} has joined, and votes as soon as the servers need it`
+  if (voters.length === 0) return `${node.name} has joined, and waits to hear from a member with a map or a singleton`
+  return `${node.name} has joined, and gets a vote once two servers run`
 }

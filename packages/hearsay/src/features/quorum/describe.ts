@@ -37,7 +37,10 @@ export function describeTie([first, second]: readonly QuorumVoter[]): string {
 /** Explains why a node does not reach a quorum of some voters. @param own - Its name. */
 export function describeMissing(voters: readonly QuorumVoter[], own: string): Problem {
   const missing = voters.filter(({ isLive }) => !isLive)
-  const names = listVoters(missing.length > 0 ? missing : voters.filter(({ name }) => name !== own))
+  const unreached = missing.length > 0 ? missing : voters.filter(({ name }) => name !== own)
+  const names = listNames(
+    unreached.map(({ name, host }) => `${name === own ? 'the former data directory of ' : ''}${name} (${host})`),
+  )
   if (names === '')
     return { code: 'ERR_NO_QUORUM', message: 'this node cannot store its vote', advice: 'repair its disk' }
   const witness = voters.length <= 2 ? `; so that this needs no operator next time, ${ADD_WITNESS}` : ''
@@ -57,6 +60,19 @@ export function describeUnheard(names: readonly string[]): Problem {
   }
 }
 
+/** Explains why a node founds no cluster beside members of another release. */
+export function describeOtherVersions(names: readonly string[]): Problem {
+  return {
+    code: 'ERR_NO_QUORUM',
+    message: `this node founds no cluster while these run an incompatible version of hearsay: ${listNames(names)}`,
+    advice: 'stop them, and start them with this version',
+  }
+}
+
+/** Explains what becomes of a machine that returns after a takeover. */
+export const GIVEN_UP =
+  'other machines have taken over without this one, so it discards its copies; any writes that only it had are lost'
+
 /** Explains why a node stands back for another. */
 export function describeRival(name: string, isCopy: boolean): Problem {
   const cause = isCopy ? `its data directory is a copy of that of ${name}` : `${name} belongs to another cluster`
@@ -73,10 +89,6 @@ export const NOT_LISTED: Problem = {
   code: 'ERR_NO_QUORUM',
   message: 'this node has no quorum, because it has lost a member, and its join name no longer lists its own side',
   advice: `repair DNS, and let the name list the containers that are not ready too; if the others are dead, ${TAKE_OVER}`,
-}
-
-function listVoters(voters: readonly QuorumVoter[]): string {
-  return listNames(voters.map(({ name, host }) => `${name} (${host})`))
 }
 
 function listNames(names: readonly string[]): string {

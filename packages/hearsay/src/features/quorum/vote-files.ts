@@ -79,7 +79,7 @@ export class VoteFiles implements VoteStore {
   async load(own: number): Promise<LedgerState[]> {
     if (this.#files.statSync(this.#folder) === undefined) return []
     const running = await this.#data.running()
-    const all = await this.#collect()
+    const all = this.#collect()
     this.#absorbed = all.flatMap(({ checksum, writer }) =>
       running?.has(writer) === false && writer !== 0 ? checksum : [],
     )
@@ -101,7 +101,7 @@ export class VoteFiles implements VoteStore {
         encode(CONTENT, { writer: this.hasLock ? this.#writer : 0, absorbed: this.#absorbed, state }),
         mustFlush,
       )
-      const others = await this.#collect(name)
+      const others = this.#collect(name)
       if (this.#files.statSync(`${this.#folder}/${name}`)?.id === this.#own?.id) return others.map((one) => one.state)
       await this.#closeFile()
       throw new Error('the file has been removed')
@@ -112,10 +112,12 @@ export class VoteFiles implements VoteStore {
   }
 
   read(onRead: (others: readonly LedgerState[]) => void): void {
-    this.#collect(String(this.#data.slot())).then(
-      (others) => this.#run(() => onRead(others.map(({ state }) => state))),
-      () => {},
-    )
+    Promise.resolve()
+      .then(() => this.#collect(String(this.#data.slot())))
+      .then(
+        (others) => this.#run(() => onRead(others.map(({ state }) => state))),
+        () => {},
+      )
   }
 
   async close(): Promise<void> {
@@ -209,8 +211,8 @@ export class VoteFiles implements VoteStore {
   }
 
   /** Reads the files that have changed. They are in the page cache, so a blocking read is the cheaper one. */
-  async #collect(own?: string): Promise<({ readonly checksum: number } & ReturnType<typeof CONTENT.read>)[]> {
-    const names = (await this.#files.list(this.#folder)).filter((name) => /^\d+$/.test(name) && name !== own)
+  #collect(own?: string): ({ readonly checksum: number } & ReturnType<typeof CONTENT.read>)[] {
+    const names = this.#files.listSync(this.#folder).filter((name) => /^\d+$/.test(name) && name !== own)
     const read = names.flatMap((name) => {
       const path = `${this.#folder}/${name}`
       const [latest] = contentsOf(this.#files.readFileSync(path), path)

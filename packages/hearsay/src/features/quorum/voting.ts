@@ -13,10 +13,12 @@ import { awaitsCluster } from '../../plugin-api/durable-folder.ts'
 import type { Quorum, QuorumStatus, QuorumVoter } from './api.ts'
 import {
   describeMissing,
+  describeOtherVersions,
   describeRival,
   describeTie,
   describeUnheard,
   describeVoters,
+  GIVEN_UP,
   NOT_LISTED,
   type Problem,
 } from './describe.ts'
@@ -25,7 +27,7 @@ import { watchOtherVersions } from './other-versions.ts'
 import { MAX_LEASE_MS } from './protocol/holders.ts'
 import { QUORUM_PROTOCOL, type QuorumEvent, ROLES, UNFITNESS } from './protocol/messages.ts'
 import { type Need, type OwnStatus, QuorumLayer } from './protocol/quorum-layer.ts'
-import { type Machine, STORAGES } from './protocol/roster.ts'
+import { type Machine, NO_ROSTER, type Roster, STORAGES } from './protocol/roster.ts'
 import { VoteFiles } from './vote-files.ts'
 
 /** A node without a quorum counts as cut off after this time. A node that has never had one gets a grace period more. */
@@ -54,7 +56,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
   #hadQuorum = false
   #failure: Problem | undefined
   #cancelCutOff: (() => void) | undefined
-  #lastRoster = 0
+  #lastRoster: Roster = NO_ROSTER
   #lastTerm = 0
   #formerVoters: readonly string[] = []
   #otherVersions = (): string[] => []
@@ -155,6 +157,8 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     if (rival !== undefined) return describeRival(rival.status.machine.name, !peers.isForeign(rival.status))
     if (!this.#listing.isValid) return NOT_LISTED
     const { voters } = this.status()
+    const others = [...new Set([...this.#mounted.peers.incompatible, ...this.#otherVersions()])]
+    if (voters.length === 0 && others.length > 0) return describeOtherVersions(others)
     const unheard = this.#unheard()
     const canFound = voters.length === 0 && (unheard.length === 0 || !this.#hasJoined)
     if (canFound)
@@ -452,7 +456,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
       hasDisk ? this.#listing.isDelisted({ id: machine }) : ledger.holders.hasExited(machine),
     )
     this.#watchQuorum()
-    this.#explainTie()
+    this.#explainRoster()
     this.#notify()
   }
 
@@ -489,15 +493,18 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     this.#cancelCutOff ??= host.schedule(dueAt - host.now(), check)
   }
 
-  /** Tells the operator who breaks ties, when a cluster first grows to two machines. */
-  #explainTie(): void {
+  /** Reports a takeover that has given this machine up, and says who breaks ties when a cluster first grows to two. */
+  #explainRoster(): void {
     const { host, settings } = this.#context
     const { roster } = this.#layer.ledger
-    const { number, voters } = roster
+    const { number, voters, takeover } = roster
     const [first, second] = voters
-    const hasGrown =
-      this.#lastRoster !== 2 && number === 2 && voters.length === 2 && this.#layer.proposer.decided === roster
-    this.#lastRoster = number
+    const last = this.#lastRoster
+    this.#lastRoster = roster
+    const isNews = takeover?.below !== last.takeover?.below && last.voters.some(({ id }) => id === this.machine)
+    if (isNews && takeover?.survivors.includes(this.machine) === false && this.#role === ROLES.member)
+      this.#context.warn({ code: 'ERR_KEYS_LOST', message: GIVEN_UP, subject: 'the quorum' })
+    const hasGrown = last.number !== 2 && number === 2 && voters.length === 2 && this.#layer.proposer.decided === roster
     if (!hasGrown || first === undefined || second === undefined || isSameMachine(first, second)) return
     if (voters.some(({ storage }) => storage !== STORAGES.disk)) return
     const message = describeTie(this.status().voters)

@@ -239,7 +239,7 @@ export class Seeds implements Seeding {
     )
     const advice =
       startsInMs > 0
-        ? `if no seed answers, this node starts the cluster in ${Math.ceil(startsInMs / 1000)} s; to start it now, use \`hearsay bootstrap\` or node.bootstrap()`
+        ? `if no seed answers, this node starts the cluster in ${Math.ceil(startsInMs / 1000)} s, but any maps and singletons still need a quorum; to start it now, use \`hearsay bootstrap\` or node.bootstrap()`
         : [...(hasNoAddress ? [ADVICE.dns] : hasMember ? [ADVICE.starting] : []), ADVICE.seeds].join('; ')
     return [{ code: 'ERR_NO_SEED', message, advice }]
   }

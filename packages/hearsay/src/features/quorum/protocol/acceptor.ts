@@ -89,6 +89,7 @@ export class Acceptor {
     this.#next = []
     this.#behindSince = Math.min(this.#behindSince, env.now())
     store.exchange(state, mustFlush, (result) => {
+      this.#writing = undefined
       this.#hasFailed = typeof result === 'string'
       if (result !== 'failed') this.#behindSince = Number.POSITIVE_INFINITY
       if (typeof result === 'string') this.#answerFromMemory(batch, result === 'removed')
@@ -100,8 +101,7 @@ export class Acceptor {
         for (const waiting of batch) waiting.isStored = true
         for (const { answer } of batch) answer(STORED)
       }
-      this.#writing = undefined
-      if (this.#next.length > 0) this.#write(store)
+      if (this.#writing === undefined && this.#next.length > 0) this.#write(store)
     })
   }
 

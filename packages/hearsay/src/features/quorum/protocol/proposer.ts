@@ -23,8 +23,10 @@ const MAX_RIVAL_DELAYS = 4
 const HEARD_RENEWALS = 2.5
 /** A newcomer votes after this time even if its exit could not be proven, in milliseconds. */
 const UNWATCHED_MS = 2000
-/** How far a takeover raises the numbers of rosters and views. No machine that went on alone has used that many. */
-const JUMP = { rosters: 1_000_000, views: 0x4000_0000 } as const
+/** How far the first view of a cluster lies above those that a map without voters can have. */
+const FOUNDING_STEP = 0x4000_0000
+/** A forced change skips more numbers than a machine that went on alone has used, and a step for each second of the date. */
+const FORCED = { step: 0x10_0000, first: 0x2_0000_0000 } as const
 /** A cluster's id has one bit for being in memory, 32 for the second of its founding, and 20 random ones. */
 const ID = { inMemory: 0x10_0000_0000_0000, second: 0x10_0000 } as const
 
@@ -244,18 +246,19 @@ export class Proposer {
     const chosen = keepsVoters ? this.desired : []
     const desired = chosen.length > 0 || authority === 'quorum' ? chosen : [machine]
     if (authority === 'quorum' && (desired.length === 0 || hasVoters(roster, desired))) return undefined
-    const isForced = authority !== 'quorum' && authority !== 'founding'
-    const number = roster.number + (isForced ? JUMP.rosters : 1)
-    const voters = desired.map((one) => ({
-      ...one,
-      since: roster.voters.find(({ id }) => id === one.id)?.since ?? number,
-    }))
-    if (authority === 'quorum') return { ...roster, number, voters }
+    const rosterWith = (number: number): Roster => {
+      const sinceOf = ({ id }: Machine): number => roster.voters.find((one) => one.id === id)?.since ?? number
+      return { ...roster, number, voters: desired.map((one) => ({ ...one, since: sinceOf(one) })) }
+    }
+    if (authority === 'quorum') return rosterWith(roster.number + 1)
     const seconds = Math.min(Math.max(0, Math.floor(owner.wallClock() / 1000)) + 1, 0xffff_ffff)
     const views = Array.from(ledger.views.values(), ({ promised }) => promised.number)
-    const highest = views.reduce((max, next) => Math.max(max, next), Math.max(seconds, roster.floor))
-    // If operators take over on two sides, the views of one must still come after those of the other.
-    const floor = highest + JUMP.views + (isForced ? env.random() % JUMP.views : 0)
+    const highest = views.reduce((max, next) => Math.max(max, next), Math.max(seconds, roster.floor, roster.number))
+    // After forced changes on two sides, the later one prevails. One number decides that for both the rosters and the views.
+    const floor =
+      authority === 'founding'
+        ? highest + FOUNDING_STEP
+        : Math.max(highest + FORCED.step, FORCED.first + seconds * FORCED.step) + (env.random() % FORCED.step)
     // A cluster with disks prevails over one without, and otherwise the older one.
     const newId =
       (machine.storage === STORAGES.memory ? ID.inMemory : 0) + seconds * ID.second + (env.random() % ID.second)
@@ -263,6 +266,7 @@ export class Proposer {
     const takeover = isOrdered ? { below: floor, survivors: [...this.#liveMachines] } : roster.takeover
     if (isOrdered && authority === 'founding') this.order = 'found'
     const lostBelow = authority === 'vanished' ? floor : roster.lostBelow
-    return { id: roster.id || newId, number, voters, floor, takeover, lostBelow }
+    const next = rosterWith(authority === 'founding' ? roster.number + 1 : floor)
+    return { ...next, id: roster.id || newId, floor, takeover, lostBelow }
   }
 }

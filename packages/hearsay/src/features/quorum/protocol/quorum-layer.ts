@@ -307,7 +307,7 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     const isRecorded = round > 0 && isMerged && (lease === undefined || ledger.holders.merge(lease))
     if (!isRecorded || !this.#votes) return answer(undefined)
     this.#acceptor.afterStored(answer)
-    this.#setTimer(this.#acceptor.dueAt)
+    if (state !== undefined) this.#setTimer(this.#acceptor.dueAt) // a renewal's retry notices a slow disk
   }
 
   #onAnswer(peer: Peer, { round: number, state, seen, vote, status }: Answer): void {
@@ -354,6 +354,7 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     const isActive = isInUse && this.isInformed && this.#claim !== 'retired' && this.rival === undefined
     if (isActive) this.#advance(now)
     else lease.release()
+    if (isActive && this.#isAnswered) this.#advance(now) // a machine without a disk answers at once
     const greetAt = isInUse ? this.#greet(now) : Number.POSITIVE_INFINITY
     // A machine that does not vote still remembers its cluster, so that it founds no other one after a restart.
     if (this.#own.role !== ROLES.client && ledger.roster.id !== 0 && !this.#votes && this.#acceptor.isBehind)
@@ -429,9 +430,10 @@ export class QuorumLayer implements Layer<QuorumMessage> {
       instance === this.#owner.instance || peers.isLive(instance) || ledger.holders.hasExited(instance)
     if (!lease.knowsAllHolders && isQuorum(round.machines(own, ({ active }) => active?.every(isAccountedFor) === true)))
       lease.onCensus(round)
-    // The tie-breaker keeps asking the other voter, whose answer it needs for views.
-    if (!isMajority(roster, machines)) return
-    if (isHeld) lease.grantedIn = roster.number
+    const hasMajority = isMajority(roster, machines)
+    // In a full round, the tie-breaker keeps asking the other voter, whose answer it needs for views.
+    if (!hasMajority && round.isFull) return
+    if (isHeld && hasMajority) lease.grantedIn = roster.number
     if (round.isFull) for (const [ring, from] of this.#writes) if (round.number >= from) this.#writes.delete(ring)
     if (round.isFull || this.#answeredRound >= this.#fullFrom)
       this.#answeredRound = Math.max(this.#answeredRound, round.number)
@@ -450,24 +452,34 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     if (round.lease !== undefined && ledger.roster.id !== 0) ledger.holders.merge(round.lease)
     this.#ask(round, !isFirst)
     if (!this.#votes) return void round.responders.add(this.#owner.instance)
+    let isStepping = true
     this.#acceptor.afterStored((vote) => {
       this.#onVote(round, this.#owner.instance, this.#self.machine.id, vote, ledger.holders.all)
       this.#isAnswered = true
-      this.wake()
+      if (!isStepping) this.#step()
     })
+    isStepping = false
   }
 
-  /** Sends a round's request to one process of each voter, or to all that have not answered. */
+  /** Sends a round's request to one process of each voter, or to all that have not answered. A renewal asks only a quorum. */
   #ask(round: Round, isRetry: boolean): void {
-    const { ledger, peers } = this
+    const { ledger, peers, proposer } = this
+    const { instance: self } = this.#owner
     const own = this.#self.machine.id
     const answered = round.machines(own)
-    const targets = new Set<Peer>(this.proposer.needsAll ? peers.live : [])
-    for (const { id } of ledger.roster.voters) {
-      const processes = answered.has(id) || (id === own && this.#votes && !isRetry) ? [] : peers.on(id)
-      const first = processes.find(({ instance }) => instance === this.#preferred.get(id))
-      const chosen = first ?? processes[this.#owner.instance % processes.length]
-      for (const peer of isRetry || chosen === undefined ? processes : [chosen]) targets.add(peer)
+    const targets = new Set<Peer>(proposer.needsAll ? peers.live : [])
+    const { voters } = ledger.roster
+    const isOwnVote = this.#votes && !isRetry
+    const asked = voters
+      .filter(({ id }) => !answered.has(id) && !(id === own && isOwnVote))
+      .map(({ id }) => peers.on(id))
+      .filter((processes) => processes.length > 0)
+    const needed = proposer.breaksTies ? 0 : (voters.length >> 1) + Number(!isOwnVote)
+    while (!round.isFull && !isRetry && asked.length > needed) asked.splice(self % asked.length, 1)
+    for (const processes of asked) {
+      const first = processes.find(({ instance, status }) => instance === this.#preferred.get(status.machine.id))
+      for (const peer of isRetry ? processes : [first ?? (processes[self % processes.length] as Peer)])
+        targets.add(peer)
     }
     const request = { ...this.#request(round.isFull), round: round.number, lease: round.lease }
     for (const peer of targets) this.#send(peer, request)

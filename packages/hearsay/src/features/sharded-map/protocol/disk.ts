@@ -100,6 +100,8 @@ export class Disk {
   view: Ballot | undefined
   /** Whether the changes that only mark a copy with a view are stored too. See README.md. */
   storesMarks = false
+  /** While the disk is parked: the dropped shards that stay on it. See {@link park}. */
+  #kept: Set<number> | undefined
   readonly #storage: RecordStorage
   readonly #table: ShardTable
   readonly #owner: DiskOwner
@@ -133,8 +135,19 @@ export class Disk {
     return this.#writing !== undefined
   }
 
+  /**
+   * Starts or stops keeping the stored history and the dropped shards, as a crash would. A machine that has handed all
+   * of its keys over then still has a copy, for a backup or a takeover.
+   */
+  park(isParked: boolean): void {
+    const kept = this.#kept
+    this.#kept = isParked && this.view !== undefined ? (kept ?? new Set()) : undefined
+    if (this.#kept === undefined) for (const id of kept ?? []) this.onChange(id)
+  }
+
   /** Call it when all members have recorded a view. */
   enter(view: Ballot): void {
+    if (this.#kept !== undefined) return
     invariant(view.number > (this.view?.number ?? 0), 'the views of a disk follow each other')
     invariant(this.#unread.size === 0, 'a stored shard is loaded before a snapshot can replace it')
     this.view = view
@@ -222,6 +235,7 @@ export class Disk {
    * @param mayFail - Whether to stop waiting if the disk fails.
    */
   *record(history: History, mayFail = true): Work<boolean> {
+    if (this.#kept !== undefined) return false
     let isStored = false
     this.#head = encode((into) => {
       for (const number of [this.#ids.length, ...this.#ids]) into.integer(number)
@@ -260,12 +274,13 @@ export class Disk {
     let bytes = 0
     for (const [id, steps] of this.#changed) {
       if (view === undefined || bytes >= maxBytes) break
+      this.#changed.delete(id)
+      if (this.#table.get(id) === undefined && this.#kept?.add(id)) continue
       for (const write of (steps && this.#append(id, steps)) ?? this.#snapshot(id, view)) {
         batch.push(write)
         bytes += TUNING.diskRecordBytes + (write[1]?.length ?? 0)
       }
       shards.add(id)
-      this.#changed.delete(id)
     }
     this.#isUrgent = view !== undefined && this.#changed.size > 0
     if (!this.#isUrgent && this.#head !== undefined) batch.push([HEAD, this.#head])

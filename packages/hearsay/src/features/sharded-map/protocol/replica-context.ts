@@ -58,6 +58,7 @@ export interface ReplicaContext {
   readonly local: ShardTable
   readonly primary: Primary
   readonly disk: Disk | undefined
+  readonly failover: { readonly isActive: boolean }
   readonly change: Readonly<ViewChange>
   readonly viewChanger: { restart(minNumber?: number, digest?: number): void }
   readonly isAlone: boolean

@@ -172,6 +172,8 @@ export class ViewChanger {
     yield* this.#hooks.load()
     if (view.hasDisks) history.add(view)
     if (disk === undefined) return true
+    const isElsewhere = view.placement.candidates.every(({ machine }) => machine !== self.machine)
+    disk.park(this.isOrdered && isElsewhere && !this.#replica.failover.isActive && !disk.hasFailed)
     disk.storesMarks ||= this.isOrdered && history.hasInterruptedView(view, present)
     return yield* disk.record(history)
   }
