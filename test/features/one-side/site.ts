@@ -22,7 +22,7 @@ export interface Worker {
   /** Undefined on a witness. */
   readonly map: ShardedMap<number> | undefined
   readonly probes: Probes
-  /** Whether a load balancer sends it requests: from the time that it is first ready, until it is told to stop. */
+  /** Whether a load balancer sends it requests: from the time that it is first ready, until it begins to stop. */
   takesRequests: boolean
 }
 
@@ -58,7 +58,7 @@ export class Site {
   readonly machines: Machine[] = []
   /** The option `join` of a machine. */
   seeds: readonly string[] = []
-  /** What the nodes have printed for the operator, apart from warnings. */
+  /** The messages that the nodes have printed for the operator, apart from warnings. */
   readonly notices: string[] = []
   readonly warnings: { readonly machine: Machine; readonly code: string; readonly message: string }[] = []
   /** The number of `loss` events. */

@@ -9,7 +9,7 @@ import { type Machine, type MachineOptions, Site, type Worker } from './site.ts'
 export const WAIT_MS = { exit: 1000, silence: 8000 } as const
 /** After this time, a member without a quorum knows it. */
 export const VERDICT_MS: number = 12 * SECOND
-/** What the error of a member that misses some voters must name. */
+/** Matches the error of a member that misses some voters. */
 export const MISSING: RegExp = /no quorum.*hearsay take-over/
 
 const REQUEST_INTERVAL_MS = 100

@@ -19,7 +19,7 @@ async function deploy(trial: Trial, machine: Machine): Promise<void> {
   }
 }
 
-/** What can happen to either of two machines without disturbing the other. The victim is running again afterward. */
+/** The faults of either machine that must not disturb the other. The victim is running again afterward. */
 const MISHAPS: Readonly<Record<string, Mishap>> = {
   'a deploy': deploy,
   async 'a crash loop'(trial, victim) {
@@ -114,16 +114,16 @@ const scenarios: Record<string, Scenario> = {
       ['a', true, true],
       ['b', false, false],
     ])
-    const told = [...trial.notices]
-    assert.ok(told.length > 0 && told.length <= 2 * trial.size, `${told.length} notices`)
-    for (const notice of told) assert.match(notice, /breaks ties.*hearsay witness/)
+    const printed = [...trial.notices]
+    assert.ok(printed.length > 0 && printed.length <= 2 * trial.size, `${printed.length} notices`)
+    for (const notice of printed) assert.match(notice, /breaks ties.*hearsay witness/)
     for (const machine of [a, b]) {
       await deploy(trial, machine)
       await MISHAPS['a clean reboot']?.(trial, machine)
       await trial.serves([a, b])
       await trial.net.advance(10 * SECOND)
     }
-    assert.deepEqual(trial.notices, told)
+    assert.deepEqual(trial.notices, printed)
     assert.deepEqual(trial.votersOf(b), ['a', 'b'])
     for (const { node } of [...a.workers, ...b.workers]) assert.deepEqual(node.findings(), [])
   },

@@ -45,7 +45,7 @@ const scenarios: Record<string, Scenario> = {
     })
   },
 
-  // Every member that has the map open takes part in a change of owners, so the change waits for the script's verdict.
+  // Every member that has the map open must confirm a change of owners, so the change waits for the script's verdict.
   async 'a script loses its power just before a server is killed'(trial) {
     const [a, b] = await trial.servers(['a', 'b'])
     const script = await trial.add('script', SCRIPT)

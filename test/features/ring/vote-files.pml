@@ -1,5 +1,5 @@
 /*
- * What the files of one machine keep of a lease: features/quorum/README.md.
+ * The record of a lease in the files of one machine: features/quorum/README.md.
  *
  * voters.pml assumes that a machine lists a lease for as long as its holder relies on it. This model checks that for one
  * holder and two processes that share a directory. Each may start, answer, crash and start again.

@@ -2,14 +2,14 @@ import { randomInt } from 'node:crypto'
 import { waitUntil } from '../../support/wait-until.ts'
 import type { Server } from './server.ts'
 
-/** What the visitors have seen while an action ran. */
+/** The responses that the visitors got while an action ran. */
 export interface Observations {
   readonly problems: readonly string[]
   /** The slowest request to a server that had to serve. */
   readonly slowestMs: number
 }
 
-/** What a server must do with the requests that begin and end in one period. */
+/** The required result of the requests that begin and end in one period. */
 interface Period {
   readonly duty: 'serve' | 'refuse'
   readonly visits: Promise<unknown>[]

@@ -36,7 +36,7 @@ export interface Findings {
   readonly seeds: readonly SeedState[]
   /** Undefined if partition detection is disabled. */
   readonly partition: PartitionView | undefined
-  /** The members' views of the voters, the most telling one first. */
+  /** The members' views of the voters, the best informed one first. */
   readonly quorum: readonly QuorumReport[]
   readonly stores: readonly StoreInfo[]
   /** The problems reported by the node itself and by its plugins. */

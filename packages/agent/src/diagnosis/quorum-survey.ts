@@ -13,7 +13,7 @@ export interface QuorumReport extends QuorumStatus {
 
 /** The members' reports about the voters. Members without the quorum plugin are left out. */
 export interface QuorumSurvey {
-  /** The most telling report comes first: see {@link rank}. */
+  /** The best informed report comes first: see {@link rank}. */
   readonly reports: readonly QuorumReport[]
   readonly silent: readonly string[]
 }

@@ -18,7 +18,7 @@ export interface SwimLayer extends Layer<SwimMessage>, Membership, SuspicionSink
   readonly wasAbsent: boolean | undefined
   /** If this node pauses for at least this many milliseconds, other members might declare it dead. */
   readonly fatalPauseMs: number
-  /** Set it to tell whether this node's machine is a quorum by itself. It then delays no verdict while it is cut off. */
+  /** Returns whether this node's machine is a quorum by itself. The node then delays no verdict while it is cut off. */
   mayGoOnAlone?: () => boolean
   /** The outcomes of this node's probes so far. */
   readonly counters: ProbeCounters

@@ -24,7 +24,7 @@ const TURN = { minMs: 10, maxMs: 80, timeoutMs: 10_000 } as const
 const JOIN_ADVICE =
   'give all processes the same key and label, and different names; in containers, set bind to 0.0.0.0 (HEARSAY_BIND=0.0.0.0), and connect them to one network'
 
-/** What makes a data directory the same machine after every restart. */
+/** Identifies a data directory as the same machine after every restart. */
 export interface DirectoryIdentity {
   readonly id: number
   /** The wall-clock time at which a process first registered in the directory, in milliseconds. */
@@ -44,7 +44,7 @@ export interface DataDirectory {
   group(): string
   /** Returns the number that this process alone has in the directory, or undefined if it has none yet. */
   slot(): number | undefined
-  /** Returns whether the other processes can tell when this one exits. A full disk prevents that. */
+  /** Returns whether the other processes can detect this one's exit. A full disk prevents that. */
   isRegistered(): boolean
   /** Resolves once this process has tried to register. The result is undefined if the directory has no identity. */
   identity(): Promise<DirectoryIdentity | undefined>

@@ -24,7 +24,7 @@ const LOSSES = [
   'If they still run, both sides accept writes until they meet, and theirs are then lost.',
 ]
 
-/** Says what is missing, and with `--force` tells one member to go on without it. @throws {CliError} */
+/** Prints the missing voters. With `--force`, asks one member to continue without them. @throws {CliError} */
 export async function runTakeOver({ visitor: { node }, force = false, json = false }: TakeOverOptions): Promise<void> {
   const output = new Output(outputMode(json))
   const say = (text: string): void => void (json || output.line(escapeForTerminal(text)))

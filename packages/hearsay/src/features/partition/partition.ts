@@ -31,7 +31,7 @@ export interface DataRepair {
   resume(): void
 }
 
-/** What the guard tells the quorum of maps, singletons and rings. */
+/** The guard's calls to the quorum of maps, singletons and rings. */
 interface QuorumHooks {
   awaitFormerVoters(names: readonly string[]): void
   onForgetMissing(): void

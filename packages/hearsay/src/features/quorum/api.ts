@@ -1,6 +1,6 @@
 import type { WaitOptions } from 'hearsay-common/io'
 
-/** What the plugins for maps, rings, singletons and witnesses add to a node. */
+/** The API that the plugins for maps, rings, singletons and witnesses add to a node. */
 export interface QuorumApi {
   /** The voters, which decide what side of a partition serves the maps, singletons and rings with state. */
   readonly quorum: Quorum

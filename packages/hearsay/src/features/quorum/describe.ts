@@ -6,7 +6,8 @@ import { isMajority, type Machine, type Roster } from './protocol/roster.ts'
 
 /** Explains the command that gives missing machines up. */
 export const TAKE_OVER = 'run "hearsay take-over" or call node.quorum.takeOver()'
-const ADD_WITNESS = 'start "hearsay witness" on a third machine'
+/** Explains the command that adds a third voter. */
+export const ADD_WITNESS = 'start "hearsay witness" on a third machine'
 
 /** Why a node has no quorum, and what to do. */
 export type Problem = Pick<Finding, 'code' | 'message' | 'advice'>
@@ -26,12 +27,6 @@ export function describeVoters(
     const isCritical = live.has(voter.id) && (voters.length === 2 ? breaksTies : !isMajority(roster, rest))
     return { name, host, isLive: live.has(voter.id), isWitness: voter.isWitness, breaksTies, isCritical }
   })
-}
-
-/** Returns the advice that two machines get once. */
-export function describeTie([first, second]: readonly QuorumVoter[]): string {
-  const effect = `if it loses its power or its network, ${second?.host} waits until it returns`
-  return `of these two machines, ${first?.host} breaks ties: ${effect}; to survive the loss of either, ${ADD_WITNESS}`
 }
 
 /** Explains why a node does not reach a quorum of some voters. @param own - Its name. */
@@ -68,10 +63,6 @@ export function describeOtherVersions(names: readonly string[]): Problem {
     advice: 'stop them, and start them with this version',
   }
 }
-
-/** Explains what becomes of a machine that returns after a takeover. */
-export const GIVEN_UP =
-  'other machines have taken over without this one, so it discards its copies; any writes that only it had are lost'
 
 /** Explains why a node stands back for another. */
 export function describeRival(name: string, isCopy: boolean): Problem {

@@ -1,13 +1,12 @@
 import { checkOptions, HearsayError, WAIT_RULES } from 'hearsay-common'
 import { Waiters, type WaitOptions } from 'hearsay-common/io'
-import { isSameMachine } from '../../core/machine.ts'
 import { OUTAGE_MS } from '../../core/outage.ts'
 import type { QuorumLease, ViewRecord, ViewRegister } from '../../core/ports.ts'
 import { lifecycleOf } from '../../node/leave.ts'
 import type { SilentMember } from '../../node/liveness.ts'
 import type { MountedProtocol, ProtocolPeers } from '../../node/plugin.ts'
 import { graceOf } from '../../node/startup/protocol/env.ts'
-import { type Context, log } from '../../plugin-api/context.ts'
+import type { Context } from '../../plugin-api/context.ts'
 import { type DataDirectory, dataDirectory } from '../../plugin-api/data-directory.ts'
 import { awaitsCluster } from '../../plugin-api/durable-folder.ts'
 import type { Quorum, QuorumStatus, QuorumVoter } from './api.ts'
@@ -15,23 +14,22 @@ import {
   describeMissing,
   describeOtherVersions,
   describeRival,
-  describeTie,
   describeUnheard,
   describeVoters,
-  GIVEN_UP,
   NOT_LISTED,
   type Problem,
 } from './describe.ts'
 import { Listing } from './listing.ts'
+import { explainRosters } from './notices.ts'
 import { watchOtherVersions } from './other-versions.ts'
 import { MAX_LEASE_MS } from './protocol/holders.ts'
 import { QUORUM_PROTOCOL, type QuorumEvent, ROLES, UNFITNESS } from './protocol/messages.ts'
 import { type Need, type OwnStatus, QuorumLayer } from './protocol/quorum-layer.ts'
-import { type Machine, NO_ROSTER, type Roster, STORAGES } from './protocol/roster.ts'
+import { type Machine, STORAGES } from './protocol/roster.ts'
 import { VoteFiles } from './vote-files.ts'
 
 /** A node without a quorum counts as cut off after this time. A node that has never had one gets a grace period more. */
-const PATIENCE_MS = 2000
+const CUT_OFF_MS = 2000
 /** The longest that a leaving node waits to hand its machine's vote over, and then for the peers to hear that it has left. */
 const DEPARTURE = { handoverMs: 2000, goodbyeMs: 300 } as const
 
@@ -46,6 +44,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
   readonly #listing: Listing
   readonly #waiters: Waiters
   readonly #listeners: (() => void)[] = []
+  readonly #explainRoster: ReturnType<typeof explainRosters>
   #machine: Machine
   #files: VoteFiles | undefined
   #need: Need = 'none'
@@ -56,7 +55,6 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
   #hadQuorum = false
   #failure: Problem | undefined
   #cancelCutOff: (() => void) | undefined
-  #lastRoster: Roster = NO_ROSTER
   #lastTerm = 0
   #formerVoters: readonly string[] = []
   #otherVersions = (): string[] => []
@@ -105,12 +103,13 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
         }),
     )
     this.#layer = this.#mounted.layer
+    this.#explainRoster = explainRosters(context, this.#layer)
     this.#listen()
   }
 
   get term(): number {
     const { term } = this.#layer.lease
-    // After a step of the wall clock, no timer tells the layer that the lease has ended.
+    // After a step of the wall clock, no timer notifies the layer that the lease has ended.
     if (term === 0 && this.#lastTerm > 0) this.#context.host.afterCallback(() => this.#update())
     return (this.#lastTerm = term)
   }
@@ -135,7 +134,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     return this.#layer.ledger.roster.lostBelow
   }
 
-  /** Whether this node has reached a quorum, and is not cut off. A client of a cluster that nobody has founded needs none. */
+  /** Whether this node has reached a quorum, and is not cut off. A client needs none before the cluster is founded. */
   get hasQuorum(): boolean {
     if (this.#role === ROLES.client && this.cluster === 0) return this.#hasJoined && this.#layer.isInformed
     return this.#hadQuorum && !this.isCutOff
@@ -252,7 +251,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     this.#context.run(() => this.#layer.setReachable(...args))
   }
 
-  /** Tells the peers that this node closes. @param isBusy - Whether work is still running under the lease. */
+  /** Notifies the peers that this node closes. @param isBusy - Whether work is still running under the lease. */
   retire(isBusy: boolean): void {
     this.#context.run(() => this.#layer.retire(isBusy))
   }
@@ -456,7 +455,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
       hasDisk ? this.#listing.isDelisted({ id: machine }) : ledger.holders.hasExited(machine),
     )
     this.#watchQuorum()
-    this.#explainRoster()
+    this.#explainRoster(this.#role === ROLES.member ? this.#machine : undefined)
     this.#notify()
   }
 
@@ -479,7 +478,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
       this.isCutOff = false
       return
     }
-    const dueAt = host.now() + PATIENCE_MS + (this.#hadQuorum ? 0 : graceOf(settings.swim))
+    const dueAt = host.now() + CUT_OFF_MS + (this.#hadQuorum ? 0 : graceOf(settings.swim))
     const check = (): void => {
       // The time for which this process is paused does not count.
       if (host.now() + 1 <= dueAt) this.#cancelCutOff = host.schedule(dueAt - host.now(), check)
@@ -491,24 +490,5 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
       }
     }
     this.#cancelCutOff ??= host.schedule(dueAt - host.now(), check)
-  }
-
-  /** Reports a takeover that has given this machine up, and says who breaks ties when a cluster first grows to two. */
-  #explainRoster(): void {
-    const { host, settings } = this.#context
-    const { roster } = this.#layer.ledger
-    const { number, voters, takeover } = roster
-    const [first, second] = voters
-    const last = this.#lastRoster
-    this.#lastRoster = roster
-    const isNews = takeover?.below !== last.takeover?.below && last.voters.some(({ id }) => id === this.machine)
-    if (isNews && takeover?.survivors.includes(this.machine) === false && this.#role === ROLES.member)
-      this.#context.warn({ code: 'ERR_KEYS_LOST', message: GIVEN_UP, subject: 'the quorum' })
-    const hasGrown = last.number !== 2 && number === 2 && voters.length === 2 && this.#layer.proposer.decided === roster
-    if (!hasGrown || first === undefined || second === undefined || isSameMachine(first, second)) return
-    if (voters.some(({ storage }) => storage !== STORAGES.disk)) return
-    const message = describeTie(this.status().voters)
-    if (settings.logger === undefined) host.notify(message)
-    else log(this.#context, {}, message)
   }
 }

@@ -75,7 +75,7 @@ export abstract class BaseRing<
     return this.#hadQuorum && this.#lacksMajority()
   }
 
-  /** What the ring needs from the voters. */
+  /** The services that the ring needs from the voters. */
   get need(): Need {
     return this.requiresQuorum ? (this.#isOwner ? 'lease' : 'quorum') : 'none'
   }

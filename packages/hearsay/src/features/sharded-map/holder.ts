@@ -64,7 +64,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
   readonly #opening: Promise<void> | undefined
   #disk: DiskState = 'none'
   #losses = 0
-  /** Whether this node knows what its disk has, and whether it has told the ring so. */
+  /** Whether this node has read its disk, and whether it has reported that to the ring. */
   #preparation: 'opening' | 'opened' | 'done' = 'opening'
   #isProgressDue = false
 

@@ -8,7 +8,7 @@ export interface SeedLookup {
   readonly startedAt: number
 }
 
-/** What the quorum needs to know of a node's seeds. */
+/** The state of a node's seeds, for the quorum. */
 export interface Seeding {
   /** The addresses of the seeds. */
   readonly addresses: readonly string[]

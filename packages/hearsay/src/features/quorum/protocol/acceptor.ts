@@ -2,14 +2,14 @@ import type { QuorumContext } from './context.ts'
 import type { LedgerState, Vote } from './messages.ts'
 
 /** After this time, a process answers without waiting for its disk. After `sickMs`, its machine should stop voting. */
-const PATIENCE = { answerMs: 500, sickMs: 3000 } as const
+const TIMEOUTS = { answerMs: 500, sickMs: 3000 } as const
 /** The most answers that wait for a disk that hangs. */
 const MAX_WAITING = 256
 const STORED: Vote = { isDurable: true, siblings: [] }
 
 /** The ledgers of a machine's processes, in its data directory. */
 export interface VoteStore {
-  /** Whether the other processes of the directory can tell when this one exits. */
+  /** Whether the other processes of the directory can detect this one's exit. */
   readonly hasLock: boolean
   /**
    * Writes this process's ledger, and then reads those that the other processes have changed.
@@ -38,7 +38,7 @@ export class Acceptor {
   readonly #merge: (state: LedgerState) => void
   #next: Waiting[] = []
   #writing: Waiting[] | undefined
-  /** What the last flush has made durable: the digest of the promises, and the processes with an active lease. */
+  /** The state of the last flush: the digest of the promises, and the processes with an active lease. */
   #flushed = { digest: -1, active: new Set<number>() }
   /** Since when no write has succeeded, although one was due. */
   #behindSince = Number.POSITIVE_INFINITY
@@ -52,7 +52,7 @@ export class Acceptor {
 
   get isSick(): boolean {
     if (this.#hasFailed && this.#flushed.digest === -1) return true
-    return this.#context.env.now() - this.#behindSince >= PATIENCE.sickMs
+    return this.#context.env.now() - this.#behindSince >= TIMEOUTS.sickMs
   }
 
   /** Whether the ledger has promises that would not survive a power cut, and no write is on its way. */
@@ -64,7 +64,7 @@ export class Acceptor {
   /** When {@link onTick} has work to do. */
   get dueAt(): number {
     const first = [...(this.#writing ?? []), ...this.#next].find(({ isAnswered }) => !isAnswered)
-    return (first?.since ?? Number.POSITIVE_INFINITY) + PATIENCE.answerMs
+    return (first?.since ?? Number.POSITIVE_INFINITY) + TIMEOUTS.answerMs
   }
 
   /** Stores the ledger as it is now, and then answers. If the disk is slow, it answers twice: first from memory. */
@@ -73,7 +73,7 @@ export class Acceptor {
     const waiting = { since: this.#context.env.now(), answer, isAnswered: false, isStored: false }
     if (this.#next.push(waiting) > MAX_WAITING) this.#next.shift()
     if (this.#writing === undefined) this.#write(this.store)
-    else if (waiting.since - this.#behindSince >= PATIENCE.answerMs) this.#answerFromMemory([waiting], false)
+    else if (waiting.since - this.#behindSince >= TIMEOUTS.answerMs) this.#answerFromMemory([waiting], false)
   }
 
   onTick(): void {

@@ -32,7 +32,7 @@ export interface QuorumOwner {
   isListed(): boolean
 }
 
-/** What the parts of the protocol share. */
+/** The state that the parts of the protocol share. */
 export interface QuorumContext {
   readonly env: Env<QuorumMessage, QuorumEvent>
   readonly owner: QuorumOwner

@@ -2,7 +2,7 @@
 export const MAX_LEASE_MS = 600_000
 /** The most processes whose leases a voter records. */
 export const MAX_HOLDERS = 4096
-/** How long an ended lease is kept, so that the news of its end can spread, in milliseconds. */
+/** How long an ended lease is kept, so that the other ledgers learn of its end, in milliseconds. */
 const KEEP_MS = 60_000
 
 /** A process's latest request for a lease. */
@@ -15,7 +15,7 @@ export interface Holder {
   readonly lengthMs: number
   /** The part of that time which is left. It is negative once the lease has ended. */
   readonly remainingMs: number
-  /** Whether the process holds a lock in its data directory, so that the other processes there can tell when it exits. */
+  /** Whether the process holds a lock in its data directory, so that the other processes there can detect its exit. */
   readonly hasLock: boolean
   /** Whether the process will never act again. */
   readonly hasExited: boolean

@@ -11,7 +11,7 @@ export const MAX_RECORDED = 32_768
 export const QUORUM_TAGS = { request: 0, answer: 1 } as const
 
 /**
- * What a process does for the quorum.
+ * The roles of a process in the quorum.
  *
  * - `idle`: it has opened nothing that needs one. It answers for its machine.
  * - `client`: it uses keys, but holds none. It never votes.
@@ -22,7 +22,7 @@ export const ROLES = { idle: 0, client: 1, witness: 2, member: 3 } as const
 /** How unfit a process is to keep its machine a voter: its disk fails, it hands its keys over, or it has done so. */
 export const UNFITNESS = { none: 0, sick: 1, leaving: 2, gone: 3 } as const
 
-/** What a process says about itself in every message. */
+/** The sender's description of itself, in every message. */
 export interface Status {
   /** Increases with each change. */
   readonly version: number

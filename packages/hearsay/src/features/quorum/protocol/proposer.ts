@@ -31,7 +31,7 @@ const FORCED = { step: 0x10_0000, first: 0x2_0000_0000 } as const
 const ID = { inMemory: 0x10_0000_0000_0000, second: 0x10_0000 } as const
 
 /**
- * What lets some machines change the roster. See README.md.
+ * The grounds on which some machines may change the roster. See README.md.
  *
  * - `quorum`: they are a majority, or one of two that may go on alone.
  * - `founding`: there is no roster.
@@ -54,7 +54,7 @@ export class Proposer {
     | { readonly roster: Roster; readonly ballot: Ballot; readonly fromRound: number; readonly value?: Roster }
     | undefined
   #dueAt = Number.POSITIVE_INFINITY
-  /** What this process has last seen of another one's attempt. */
+  /** The last known state of another process's attempt. */
   #last: Partial<Pick<Ledger, 'promised' | 'accepted'>> = {}
   /** The voters whose processes all exited while this process had its lease, and that have not been heard since. */
   readonly #exitedInTime = new Set<number>()
@@ -87,7 +87,7 @@ export class Proposer {
     return voters.length === 2 && first?.id === this.#context.self().machine.id && this.#lease.grantedIn >= first.since
   }
 
-  /** Who should vote. */
+  /** The machines that should vote. */
   get desired(): Machine[] {
     const { env, owner, ledger, peers } = this.#context
     const { voters } = ledger.roster

@@ -37,7 +37,7 @@ export interface QuorumMembers {
   locationOf(peer: PeerId): MemberLocation
 }
 
-/** What a node's open rings need: nothing, only to know whether there is a quorum, or a lease. */
+/** The need of a node's open rings: none, to know whether there is a quorum, or a lease. */
 export type Need = 'none' | 'quorum' | 'lease'
 
 /** The fields of a process's status that its node decides. */
@@ -57,7 +57,7 @@ export class QuorumLayer implements Layer<QuorumMessage> {
   /** Undefined until this process has read its machine's ledger. It says nothing until then. */
   #own: OwnStatus | undefined
   #status: Status | undefined
-  /** Whether this process wants a lease, has given it up but not told the voters yet, or will never act again. */
+  /** Whether this process wants a lease, has given it up but not notified the voters yet, or will never act again. */
   #claim: 'none' | 'wanted' | 'released' | 'retired' = 'none'
   #need: Need = 'none'
   #rounds: Round[] = []
@@ -118,7 +118,7 @@ export class QuorumLayer implements Layer<QuorumMessage> {
   }
 
   /**
-   * A live process that keeps this one from taking part: it belongs to a cluster that prevails, or it runs on the
+   * A live process that keeps this one from serving: it belongs to a cluster that prevails, or it runs on the
    * directory of which this process has a copy.
    */
   get rival(): KnownPeer | undefined {
@@ -132,7 +132,7 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     })
   }
 
-  /** Lets this process take part. @param stored - The ledgers in its data directory. */
+  /** Starts the protocol. @param stored - The ledgers in its data directory. */
   attach(own: OwnStatus, store: VoteStore | undefined, stored: readonly LedgerState[]): void {
     this.#own = own
     for (const state of stored) this.#merge(state)
@@ -157,7 +157,7 @@ export class QuorumLayer implements Layer<QuorumMessage> {
   }
 
   /**
-   * Tells all peers that this process will never act again.
+   * Notifies all peers that this process will never act again.
    * @param isBusy - Whether work is still running under the lease, and needs time to stop.
    */
   retire(isBusy: boolean): void {
@@ -230,10 +230,10 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     const peer = this.peers.byId.get(from)
     if (peer === undefined || peer.isIgnored || this.#own === undefined) return
     const { status } = message
-    const isNews = status.version > (peer.status?.version ?? 0)
+    const isUpdate = status.version > (peer.status?.version ?? 0)
     this.#owner.onHeard(from, peer.instance)
     peer.heardAt = this.#env.now()
-    if (isNews) {
+    if (isUpdate) {
       // A new process of a voter's machine may be the one that an unanswered round needs.
       if (peer.status === undefined && this.#retryAt < Number.POSITIVE_INFINITY) this.#retryAt = 0
       peer.status = status
@@ -241,7 +241,7 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     }
     if (message.tag === QUORUM_TAGS.request) this.#onRequest(peer, message)
     else this.#onAnswer(peer, message)
-    if (isNews || message.state !== undefined || message.tag === QUORUM_TAGS.answer) this.#step()
+    if (isUpdate || message.state !== undefined || message.tag === QUORUM_TAGS.answer) this.#step()
   }
 
   checkInvariants(): void {

@@ -17,7 +17,7 @@ export interface Machine {
   readonly storage: number
   /** The wall-clock time at which its directory was created, or its process started, in milliseconds. */
   readonly createdAt: number
-  /** Whether a platform lists it under a `join` name, and so can tell when it is gone. */
+  /** Whether a platform lists it under a `join` name, and so shows when it is gone. */
   readonly isListed: boolean
   readonly isWitness: boolean
 }

@@ -4,7 +4,7 @@ import type { ViewChange } from './view-change.ts'
 import { TUNING } from './work.ts'
 
 /**
- * What a member may assume about its copies. Only the methods of this class change it, one for each transition.
+ * The validity of a member's copies. Only the methods of this class change it, one for each transition.
  *
  * - `normal`: no view change has passed `proposing` since the last settled view.
  * - `changing`: one has, so this node's backups may contain writes that their owner has aborted.

@@ -32,7 +32,7 @@ export class Tombstones {
     return change.phase !== 'settled' && view?.hasDisks === true && !isOrdered
   }
 
-  /** For how long deletions must still leave tombstones, as a batch tells the other members. */
+  /** For how long deletions must still leave tombstones, as each batch reports it to the other members. */
   get minutesLeft(): number {
     return Math.max(0, Math.floor((this.#until - this.#replica.owner.elapsed()) / MINUTE_MS))
   }
