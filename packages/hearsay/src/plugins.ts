@@ -62,7 +62,7 @@ export type {
 export { federation } from './features/federation/index.ts'
 
 // The quorum
-export type { Quorum, QuorumApi, QuorumStatus, QuorumVoter } from './features/quorum/api.ts'
+export type { Quorum, QuorumApi, QuorumState, QuorumVoter } from './features/quorum/api.ts'
 export { witness } from './features/quorum/index.ts'
 
 // Rings and singletons

@@ -1,11 +1,11 @@
 import type { HearsayNode } from 'hearsay'
 import { MAX_DESCRIBED, VISITOR_METHODS } from 'hearsay-common'
-import type { QuorumStatus, QuorumVoter } from 'hearsay/plugins'
+import type { QuorumState, QuorumVoter } from 'hearsay/plugins'
 import * as v from 'valibot'
 import { askMembers } from './inventory.ts'
 
 /** One member's view of the voters. */
-export interface QuorumReport extends QuorumStatus {
+export interface QuorumReport extends QuorumState {
   readonly member: string
   /** Whether the member keeps keys or runs a singleton. */
   readonly mayTakeOver: boolean

@@ -16,7 +16,7 @@ export interface Quorum {
    * await node.shardedMap('sessions').ready()
    * console.log(node.quorum.status().voters)
    */
-  status(): QuorumStatus
+  status(): QuorumState
   /**
    * Declares that the missing machines are dead, so that the members which this node reaches go on without them. Call it on
    * one node, and only once you know that those machines are off. If they still serve, both sides accept writes until they
@@ -38,7 +38,7 @@ export interface Quorum {
 }
 
 /** The result of `node.quorum.status()`. */
-export interface QuorumStatus {
+export interface QuorumState {
   /** Whether this node reaches enough voters to serve. Also true if it has opened nothing that needs a quorum. */
   readonly hasQuorum: boolean
   /** Oldest first. It is empty until a member opens something that needs a quorum. */

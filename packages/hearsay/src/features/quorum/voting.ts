@@ -9,7 +9,7 @@ import { graceOf } from '../../node/startup/protocol/env.ts'
 import type { Context } from '../../plugin-api/context.ts'
 import { type DataDirectory, dataDirectory } from '../../plugin-api/data-directory.ts'
 import { awaitsCluster } from '../../plugin-api/durable-folder.ts'
-import type { Quorum, QuorumStatus, QuorumVoter } from './api.ts'
+import type { Quorum, QuorumState, QuorumVoter } from './api.ts'
 import {
   describeMissing,
   describeOtherVersions,
@@ -165,7 +165,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     return voters.length > 0 ? describeMissing(voters, this.#machine.name) : describeUnheard(unheard)
   }
 
-  status(): QuorumStatus {
+  status(): QuorumState {
     const own = this.#role === ROLES.client ? undefined : this.#machine
     return { hasQuorum: this.#role === ROLES.idle || this.hasQuorum, voters: describeVoters(this.#layer, own) }
   }

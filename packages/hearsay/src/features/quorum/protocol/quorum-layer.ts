@@ -175,6 +175,7 @@ export class QuorumLayer implements Layer<QuorumMessage> {
   /** Starts a write to the register. See `ViewRegister`. */
   write(record: ViewRecord): void {
     this.#writes.set(record.ring, this.ledger.record(record) ? this.#lastRound + 1 : Number.POSITIVE_INFINITY)
+    this.#reported = '' // the write may end before the next report
     this.#requireFullRound()
   }
 
@@ -445,7 +446,9 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     const number = ++this.#lastRound
     const round = new Round(number, ledger, this.#holder(number), isFull, this.#owner)
     const isFirst = this.#isRoundDue || this.#answeredRound === number - 1
-    const isNeeded = ({ number: other }: Round): boolean => other > this.#answeredRound
+    // A late answer must not grant a lease that this round gives up.
+    const isNeeded = ({ number: other, lease }: Round): boolean =>
+      other > this.#answeredRound && (round.lease?.lengthMs !== 0 || lease?.lengthMs === 0)
     this.#isRoundDue = false
     this.#renewAt = now + this.#owner.renewMs
     this.#rounds = [...this.#rounds.filter(isNeeded).slice(1 - MAX_ROUNDS), round]

@@ -90,11 +90,17 @@ export class View implements Ballot {
     return ids.has(this.placement.owner(shard)?.id ?? -1) && this.holdersOf(shard).every(({ id }) => ids.has(id))
   }
 
-  /** Returns false if `ids` are too few to be all holders of any shard. */
+  /** Returns false if `ids` are too few, or on too few machines, to be all holders of any shard. */
   mayBeOnlyOn(ids: ReadonlySet<number>): boolean {
     const { candidates } = this.placement
     const among = candidates.filter(({ id }) => ids.has(id))
-    return among.some(({ backups }) => among.length > Math.min(backups, candidates.length - 1))
+    const hasOtherHost = (owner: ViewMember, members: readonly ViewMember[]): boolean =>
+      owner.backups > 0 && members.some((other) => other !== owner && !isSameMachine(owner, other))
+    return among.some(
+      (owner) =>
+        among.length > Math.min(owner.backups, candidates.length - 1) &&
+        hasOtherHost(owner, among) === hasOtherHost(owner, candidates),
+    )
   }
 
   write(into: ByteWriter): void {
