@@ -8,9 +8,10 @@ export interface Place {
 
 /** Returns whether two processes run on one machine. Containers have an address each, but may share a data directory. */
 export function isSameMachine(a: Place, b: Place): boolean {
-  return a.host === b.host || (isLoopback(a) && isLoopback(b)) || (Boolean(a.group) && a.group === b.group)
+  return machineAt(a.host) === machineAt(b.host) || (Boolean(a.group) && a.group === b.group)
 }
 
-function isLoopback({ host }: Place): boolean {
-  return host.startsWith('127.') || host === '::1'
+/** Returns a name for the machine that has an IP address. All loopback addresses have the same name. */
+export function machineAt(host: string): string {
+  return host.startsWith('127.') || host === '::1' ? 'localhost' : host
 }

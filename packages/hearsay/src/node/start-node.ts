@@ -18,6 +18,7 @@ import type { Env, PeerId } from '../core/env.ts'
 import type { LayerEvent, RuntimeEvent } from '../core/event.ts'
 import { InvariantViolation } from '../core/invariant.ts'
 import type { Layer } from '../core/layer.ts'
+import { machineAt } from '../core/machine.ts'
 import type { MembershipEvent, MemberView } from '../core/ports.ts'
 import { envelopeTag, isEnvelope, type Protocol } from '../core/protocol.ts'
 import type { NodeHost } from '../host/host.ts'
@@ -175,7 +176,7 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
       locate: (peer: PeerId) => {
         const isKnown = peer === host.network.self || this.#directory.nameAt(peer) !== undefined
         return {
-          host: host.network.book.hostOf(peer),
+          host: machineAt(host.network.book.hostOf(peer)),
           zone: isKnown ? this.#directory.locationAt(peer).zone : undefined,
         }
       },

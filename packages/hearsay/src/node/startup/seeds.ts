@@ -1,6 +1,6 @@
 import { errorMessage, formatHostPort, type HostPort, isVisitor, type NodeWarning, parseAddress } from 'hearsay-common'
 import type { PeerId } from '../../core/env.ts'
-import { isSameMachine } from '../../core/machine.ts'
+import { isSameMachine, machineAt } from '../../core/machine.ts'
 import { OUTAGE_MS } from '../../core/outage.ts'
 import type { MembershipEvent, MemberView } from '../../core/ports.ts'
 import type { NodeHost } from '../../host/host.ts'
@@ -298,7 +298,8 @@ export class Seeds implements Seeding {
     const at = (address: string): PeerId => this.#peerAt(address) as PeerId
     const startedAt = host.now()
     const machines = (): number =>
-      new Set([...swim.layer.members()].filter(isLive).map(({ peer }) => host.network.book.hostOf(peer))).size
+      new Set([...swim.layer.members()].filter(isLive).map(({ peer }) => machineAt(host.network.book.hostOf(peer))))
+        .size
     return {
       now: () => host.now(),
       random: () => host.random(),
