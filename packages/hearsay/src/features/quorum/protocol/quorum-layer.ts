@@ -59,6 +59,8 @@ export class QuorumLayer implements Layer<QuorumMessage> {
   #status: Status | undefined
   /** Whether this process wants a lease, has given it up but not notified the voters yet, or will never act again. */
   #claim: 'none' | 'wanted' | 'released' | 'retired' = 'none'
+  /** The request that ends this process's lease for good. */
+  #farewell: Holder | undefined
   #need: Need = 'none'
   #rounds: Round[] = []
   #lastRound = 0
@@ -166,9 +168,9 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     this.#claim = 'retired'
     this.#own = { ...this.#own, role: ROLES.client, unfitness: UNFITNESS.gone }
     const lengthMs = isBusy ? Math.ceil(2 * this.#owner.renewMs) : 0
-    this.ledger.holders.merge({ ...(this.#holder(++this.#lastRound) as Holder), lengthMs, remainingMs: lengthMs })
+    this.#farewell = { ...(this.#holder(++this.#lastRound) as Holder), lengthMs, remainingMs: lengthMs }
+    this.ledger.holders.merge(this.#farewell)
     this.#fullFrom = 0
-    for (const peer of this.peers.byId.values()) Object.assign(peer, { isBehind: true, greetAt: 0 })
     this.#step()
   }
 
@@ -217,9 +219,11 @@ export class QuorumLayer implements Layer<QuorumMessage> {
       const { zone } = this.#members.locationOf(id)
       this.peers.byId.set(id, new Peer(id, this.#members.instanceOf(id) ?? 0, zone, this.#env.now()))
     } else if (event.type === 'member-gone') {
+      const { instance = 0 } = this.peers.byId.get(event.member.peer) ?? {}
+      const hasRetired = this.ledger.holders.hasExited(instance)
       this.peers.byId.delete(event.member.peer)
-      this.lease.doubt(this.#lastRound + 1)
-      this.#requireFullRound()
+      if (!hasRetired) this.lease.doubt(this.#lastRound + 1)
+      if (!hasRetired || this.#votes) this.#requireFullRound()
     } else if (event.type === 'lag') {
       this.#owner.onPause(event.ms)
       this.#report()
@@ -305,8 +309,8 @@ export class QuorumLayer implements Layer<QuorumMessage> {
         vote: state !== undefined || isCurrent ? vote : undefined,
       })
     }
-    const isRecorded = round > 0 && isMerged && (lease === undefined || ledger.holders.merge(lease))
-    if (!isRecorded || !this.#votes) return answer(undefined)
+    const isRecorded = (isMerged || lease?.hasExited === true) && (lease === undefined || ledger.holders.merge(lease))
+    if (round === 0 || !isRecorded || !this.#votes) return answer(undefined)
     this.#acceptor.afterStored(answer)
     if (state !== undefined) this.#setTimer(this.#acceptor.dueAt) // a renewal's retry notices a slow disk
   }
@@ -372,7 +376,9 @@ export class QuorumLayer implements Layer<QuorumMessage> {
   #advance(now: number): void {
     const { ledger, lease, proposer } = this
     const { machine } = this.#self
-    if (this.#rounds.some(({ roster }) => roster !== ledger.roster)) this.#requireFullRound()
+    const hasNewRoster = this.#rounds.some(({ roster }) => roster !== ledger.roster)
+    if (hasNewRoster && this.#votes) this.#requireFullRound()
+    this.#isRoundDue ||= hasNewRoster
     const hadRounds = this.#rounds.length > 0
     this.#rounds = this.#rounds.filter((round) => round.roster === ledger.roster && lease.remainingOf(round) > 0)
     const isEmptied = hadRounds && this.#rounds.length === 0
@@ -507,7 +513,7 @@ export class QuorumLayer implements Layer<QuorumMessage> {
   #request(isFull: boolean): Request {
     const { digest } = this.ledger
     const state = isFull ? this.ledger.state : undefined
-    return { tag: QUORUM_TAGS.request, status: this.#self, round: 0, digest, state }
+    return { tag: QUORUM_TAGS.request, status: this.#self, round: 0, digest, state, lease: this.#farewell }
   }
 
   #holder(round: number): Holder | undefined {
