@@ -205,6 +205,22 @@ for (const firstName of ['a', 'b']) {
     assert.ok(trial.warnings.some(({ machine, message }) => machine === first && message.includes('taken over')))
   }
 
+  scenarios[`${firstName} takes over again with a quorum, after the other has taken over`] = async (trial) => {
+    const [first, second] = await pair(trial)
+    await trial.stopLoad()
+    trial.cutPower(first, second)
+    for (const machine of [first, second, first]) {
+      await trial.start(machine)
+      await trial.net.advance(MINUTE)
+      await takeOver(trial, machine)
+      await trial.ready([machine])
+      await trial.acceptLoss(machine)
+      for (let i = 0; i < 2; i++) await trial.serves([machine])
+      trial.cutPower(machine)
+    }
+    await recover(trial)
+  }
+
   scenarios[`${firstName} returns with an empty disk under its old name`] = async (trial) => {
     const [wiped, other] = await pair(trial)
     await trial.shutDown(wiped)

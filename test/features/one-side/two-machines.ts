@@ -175,6 +175,16 @@ const scenarios: Record<string, Scenario> = {
     await trial.serves([a, b])
   },
 
+  async 'two machines: b sends, but receives nothing'(trial) {
+    const [a, b] = await trial.servers(['a', 'b'])
+    await trial.undisturbed([a], 25 * SECOND, async () => {
+      trial.net.partitionOneWay(a.ports, b.ports)
+      await trial.net.advance(30 * SECOND)
+    })
+    await trial.refuses([b])
+    await recover(trial)
+  },
+
   async 'two machines: the one with eight workers has one vote'(trial) {
     const [a, b] = await trial.servers(['a', 'b'], (name) => (name === 'b' ? { workers: 8 } : {}))
     await trial.undisturbed([a], WAIT_MS.silence, async () => {

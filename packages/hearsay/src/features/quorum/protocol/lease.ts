@@ -52,15 +52,16 @@ export class Lease {
     return owner.leaseMs - Math.max(owner.elapsed() - sentAt, owner.wallClock() - wallSentAt)
   }
 
-  /** Call it when a quorum has answered a round. */
-  onGranted(round: Round, isHeld: boolean): void {
-    if (round.number <= (this.#granted?.number ?? 0)) return
+  /** Call it when a quorum has answered a round. Returns false if that round, or a later one, was answered before. */
+  onGranted(round: Round, isHeld: boolean): boolean {
+    if (round.number <= (this.#granted?.number ?? 0)) return false
     if (isHeld && this.term === 0) {
       this.#term++
       this.#censusFrom = Math.max(this.#censusFrom ?? 0, round.number)
     }
     this.#granted = round
     this.#isHeld = isHeld
+    return true
   }
 
   /** Call it when a quorum has listed no lease of a process that is neither live nor known to have exited. */

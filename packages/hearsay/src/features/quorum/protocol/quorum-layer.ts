@@ -75,8 +75,8 @@ export class QuorumLayer implements Layer<QuorumMessage> {
   #isEndless = false
   /** Whether this process has answered its own round since that was last evaluated. */
   #isAnswered = false
-  /** When this process's machine has last answered one of its rounds. */
-  #votedAt: number
+  /** When the first round began since a quorum last answered. */
+  #unansweredSince = Number.POSITIVE_INFINITY
   #renewAt = 0
   #retryAt = Number.POSITIVE_INFINITY
   #retryMs: number = RETRY.minMs
@@ -96,7 +96,6 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     )
     this.#env = env
     this.#owner = owner
-    this.#votedAt = env.now()
     this.#members = members
     this.ledger = new Ledger(holders)
     this.peers = new Peers(() => this.ledger.roster.id)
@@ -423,7 +422,6 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     const own = this.#self.machine.id
     const machines = round.machines(own)
     if (roster !== ledger.roster) return
-    if (machines.has(own)) this.#votedAt = this.#env.now()
     if (proposer.onAnswers(round, this.#lastRound + 1)) {
       if (roster !== ledger.roster) for (const peer of peers.known) Object.assign(peer, { isBehind: true, greetAt: 0 })
       return this.#requireFullRound()
@@ -432,7 +430,10 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     const isQuorum = (some: Set<number>): boolean => isMajority(roster, some) || (some.has(own) && proposer.breaksTies)
     if (!isQuorum(machines)) return
     const isHeld = this.#claim === 'wanted' && (round.lease?.lengthMs ?? 0) > 0
-    lease.onGranted(round, isHeld)
+    if (lease.onGranted(round, isHeld)) {
+      this.#unansweredSince = Number.POSITIVE_INFINITY
+      this.#isRoundDue ||= this.#claim === 'wanted' && !isHeld
+    }
     const isAccountedFor = (instance: number): boolean =>
       instance === this.#owner.instance || peers.isLive(instance) || ledger.holders.hasExited(instance)
     if (!lease.knowsAllHolders && isQuorum(round.machines(own, ({ active }) => active?.every(isAccountedFor) === true)))
@@ -457,6 +458,7 @@ export class QuorumLayer implements Layer<QuorumMessage> {
       other > this.#answeredRound && (round.lease?.lengthMs !== 0 || lease?.lengthMs === 0)
     this.#isRoundDue = false
     this.#renewAt = now + this.#owner.renewMs
+    this.#unansweredSince = Math.min(this.#unansweredSince, now)
     this.#rounds = [...this.#rounds.filter(isNeeded).slice(1 - MAX_ROUNDS), round]
     if (round.lease !== undefined && ledger.roster.id !== 0) ledger.holders.merge(round.lease)
     this.#ask(round, !isFirst)
@@ -520,10 +522,8 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     const { instance, leaseMs, renewMs } = this.#owner
     if (this.#claim === 'none') return undefined
     const wantedMs = this.#isEndless ? MAX_LEASE_MS : Math.ceil(leaseMs + renewMs / 2)
-    const { voters } = this.ledger.roster
-    const isSecond = voters.length === 2 && voters[1]?.id === this.#self.machine.id
-    // While one of two voters cannot answer, its requests would only keep the tie-breaker from going on alone.
-    const isMute = this.#acceptor.isSick && isSecond && this.#env.now() - this.#votedAt > leaseMs
+    // If the answers do not arrive, further requests would only make the others wait for a lease that is never held.
+    const isMute = this.#env.now() - this.#unansweredSince >= leaseMs - renewMs && this.lease.remainingMs <= 0
     const lengthMs = this.#claim === 'wanted' && !isMute ? wantedMs : 0
     const hasLock = this.#acceptor.store?.hasLock === true
     const hasExited = this.#claim === 'retired'

@@ -387,8 +387,11 @@ export class Replication implements ReplicatedShards, ReplicaContext {
     }
     this.#resets = resets
     this.#followQuorum()
+    // After a takeover, no write may be in a view that comes before those of the other side.
+    const isSuperseded = this.change.number <= (this.owner.register?.floor ?? -1)
+    if (isSuperseded) this.#resign()
     if (placement !== this.#placement) this.primary.onPlacement(placement)
-    else if (digest === this.change.digest && members.length === this.links.size) return
+    else if (!isSuperseded && digest === this.change.digest && members.length === this.links.size) return
     this.#placement = placement
     const instances = new Set(members.map(({ instance }) => instance))
     for (const link of this.links.values()) {
