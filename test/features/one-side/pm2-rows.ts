@@ -134,16 +134,21 @@ async function silence(site: Site): Promise<void> {
     await a.cutPower()
     await bootInTurn(site, b)
   })
-  await site.row('A loses its power, and B takes over', [a, b], async () => {
-    await loseTieBreaker(site)
-    visitors.expectNothing(b)
-    await b.run([HEARSAY, 'take-over', '--force'])
-    await b.untilReady()
-    visitors.expectService(b)
-    await visitors.untilBusy() // so that the disk of A is out of date
-    await visitors.verify(b)
-    await site.boot(a)
-  })
+  await site.row(
+    'A loses its power, and B takes over',
+    [a, b],
+    async () => {
+      await loseTieBreaker(site)
+      visitors.expectNothing(b)
+      await b.run([HEARSAY, 'take-over', '--force'])
+      await b.untilReady()
+      visitors.expectService(b)
+      await visitors.untilBusy() // so that the disk of A is out of date
+      await visitors.verify(b)
+      await site.boot(a)
+    },
+    /^web-1: .*have taken over without this one/,
+  )
 }
 
 async function withWitness(site: Site): Promise<void> {

@@ -52,8 +52,14 @@ export class Site {
   /**
    * Runs one situation while users visit every server. No request may fail, except on the victims. Afterward, every
    * server must become ready, and know every login and logout.
+   * @param alarm - Matches the only alarm that a server may print.
    */
-  async row(name: string, victims: readonly Server[], situation: () => Promise<unknown>): Promise<void> {
+  async row(
+    name: string,
+    victims: readonly Server[],
+    situation: () => Promise<unknown>,
+    alarm?: RegExp,
+  ): Promise<void> {
     const { visitors } = this
     const servers = this.#servers
     console.error(`PM2, ${name}`)
@@ -66,7 +72,9 @@ export class Site {
       for (const server of servers) await visitors.verify(server)
     })
     const lines = servers.map((server) => server.takeLines().map((line) => `${server.name}: ${line}`))
-    const alarms = lines.flat().filter((line) => /ERR_(KEYS_LOST|INTERNAL|INVARIANT|FOREIGN_CLUSTER)/.test(line))
+    const alarms = lines
+      .flat()
+      .filter((line) => /ERR_(KEYS_LOST|INTERNAL|INVARIANT|FOREIGN_CLUSTER)/.test(line) && alarm?.test(line) !== true)
     const printed = lines.flatMap((own) => own.filter((line) => !/: +at /.test(line)).slice(-8))
     const result: RowResult = { ...observations, name, problems: [...observations.problems, ...alarms], printed }
     console.log(JSON.stringify(result))

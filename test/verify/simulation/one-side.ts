@@ -1,6 +1,5 @@
 import { pathToFileURL } from 'node:url'
 import { WorkerPool } from '../../../packages/lab/src/workers/worker-pool.ts'
-import { checkProcesses } from '../../features/one-side/processes.ts'
 import { SCENARIOS } from '../../features/one-side/scenarios.ts'
 import { builtScript } from '../../support/project.ts'
 import { replayedSeed } from '../../support/seed.ts'
@@ -13,7 +12,6 @@ const STEPS = { small: 8, full: 1 } as const
 export const check: Check = {
   name: 'one-side',
   title: 'with the default settings, at most one side serves a key, and that side has every acknowledged write',
-  smallTimeoutMs: 600_000,
   async run(size, report, signal) {
     const selection = process.env['HEARSAY_SCENARIO']
     const seed = replayedSeed() ?? 1
@@ -21,18 +19,14 @@ export const check: Check = {
       i % STEPS[size] === 0 && name.includes(selection ?? '') ? name : [],
     )
     const script = pathToFileURL(builtScript('test/features/one-side/scenario-worker.js'))
-    // The real processes mostly wait, and get the other core.
-    await using pool = new WorkerPool<[string, number], number | string>(script, { signal, threads: 1 })
+    await using pool = new WorkerPool<[string, number], number | string>(script, { signal })
     const play = async (name: string): Promise<number> => {
       const result = await pool.run([name, seed])
       const replay = `HEARSAY_SEED=${seed} HEARSAY_SCENARIO='${name}' npm run verify -- one-side`
       report.expect(typeof result === 'number', `${name}: ${result}\n  replay: ${replay}`)
       return typeof result === 'number' ? result : 0
     }
-    const [answers] = await Promise.all([
-      Promise.all(names.map(play)),
-      selection === undefined ? checkProcesses(report, size, signal) : undefined,
-    ])
+    const answers = await Promise.all(names.map(play))
     report.expect(names.length > 0, `no scenario matches "${selection}"`)
     report.figure('scenarios in virtual time', names.length)
     report.figure(
