@@ -139,6 +139,8 @@ export async function runKills(seed: number, setup: MapSetup): Promise<[RunOutco
       const from = net.now
       workload.onKilled()
       net.crash(node)
+      const survivor = (members[client + 1] as (typeof members)[number]).node
+      net.setTimeout(() => survivor.isClosed || net.resetConnections(survivor), randomInt(random, 500)) // it loses batches
       await ready(await start())
       faults.push({ kind: 'crash', client, from, to: from }, { kind: 'reset', from, to: net.now })
     }

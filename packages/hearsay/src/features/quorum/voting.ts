@@ -282,7 +282,8 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     const unfitness = Math.max(this.#unfitness, isDone ? UNFITNESS.leaving : UNFITNESS.none)
     return {
       machine: this.#machine,
-      group: this.#data.slot() === undefined ? '' : this.#data.group(),
+      // Before a process has registered, the others cannot copy its group.
+      group: this.#data.isRegistered() ? this.#data.group() : '',
       role: this.#role,
       unfitness,
     }

@@ -190,7 +190,12 @@ export class ViewChanger {
     // an id that no disk has.
     yield* this.#refuseStrangers()
     if (disk !== undefined && disk.view === undefined) yield* disk.record(history)
-    yield* until(() => ownership.isConfirmed)
+    // A cold start must wait for the members that are about to enter, and each of them would abandon this proposal.
+    const isFutile = (): boolean =>
+      ownership.hasWaitingPeer &&
+      this.#replica.status.activeViews.length === 0 &&
+      links.every(({ participant }) => participant?.digest !== digest)
+    yield* until(() => ownership.isConfirmed && !isFutile())
     const { self } = this.#replica
     const storedIds = disk?.ids ?? []
     for (const link of links) link.send({ type: 'proposal', number, digest, replica: self, history, storedIds })
