@@ -1,4 +1,5 @@
 import { randomInt } from 'hearsay-common'
+import type { Replication } from '../../../packages/hearsay/src/features/sharded-map/protocol/replication.ts'
 import { virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
 import { layoutOf } from '../../simulation/deployments/layout.ts'
 import { runLayout } from '../../simulation/deployments/run.ts'
@@ -112,7 +113,8 @@ async function runWorld(seed: number): Promise<Omit<Outcome, 'states'>> {
 
 /**
  * Kills each of three busy members in turn, the instant that the previous one's successor is ready. New members then leave
- * while they are still taking their keys over, as in a deploy that is canceled.
+ * while they are still taking their keys over, as in a deploy that is canceled. The last of them also loses a member
+ * from which it is fetching keys.
  */
 export async function runKills(seed: number, setup: MapSetup): Promise<[RunOutcome, operations: number]> {
   const random = randomStream(seed, 'kills')
@@ -151,6 +153,18 @@ export async function runKills(seed: number, setup: MapSetup): Promise<[RunOutco
       await workload.leave(() => node.leave())
     }
     await net.sleep(2 * SECOND)
+    const late = await start()
+    const { node: lateNode } = members.at(-1) as (typeof members)[number]
+    const source = members[6] as (typeof members)[number]
+    const { shards } = (late.handle as unknown as { holder: { shards: Replication } }).holder
+    while (![...shards.local].some(({ state }) => state === 'fetching') && shards.status.settled === undefined)
+      await net.sleep(2)
+    const from = net.now
+    source.workload.onKilled()
+    net.crash(source.node)
+    await late.leave(() => lateNode.leave())
+    await net.sleep(2 * SECOND)
+    faults.push({ kind: 'crash', client: 6, from, to: from }, { kind: 'reset', from, to: net.now })
     stop()
     await net.sleep(2 * SECOND)
   }
@@ -158,5 +172,5 @@ export async function runKills(seed: number, setup: MapSetup): Promise<[RunOutco
     .settle(play(), 120 * SECOND)
     .catch((error: unknown) => `a member was not ready: ${String(error)}`)
   const [failure = stall ?? undefined] = mapViolations(history, faults, net.now)
-  return [{ nodes: members.length, faults: 6, traceHash: net.traceHash, failure }, history.operations.length]
+  return [{ nodes: members.length, faults: 7, traceHash: net.traceHash, failure }, history.operations.length]
 }
