@@ -56,7 +56,7 @@ export const FEATURES: readonly Feature[] = [
     if (position === 0) visits.value.add()
   }),
   feature('ring', [ring()], (node) => node.ring('jobs').ready(), 300),
-  feature('singleton', [singleton()], (node) => node.singleton('job', untilAborted).ready(), 300),
+  feature('singleton', [singleton()], (node) => node.singleton('job', untilAborted).ready(), 100),
   { ...feature('partition guard', [], () => {}, 100), options: (expected) => ({ partition: { expected } }) },
   feature('GossipSub', [gossipsub()], (node) => void node.gossipsub.subscribe('prices'), 100),
   feature('rumor', [rumor()], () => {}, 100),

@@ -254,15 +254,20 @@ class ProcessRegistry implements StartGate {
     }
     this.finding = undefined
     try {
-      const others = await this.#others()
+      const slots = await this.#slots()
+      const others = this.#othersIn(slots.running)
       if (!this.#mayRegister(others)) return false
       this.group = others[0]?.group ?? node.instance
       // The address of an ended process must not count as this one's, even if the disk is too full to replace it.
-      for (const slot of await this.#slots(false)) {
+      const clear = async (slot: number): Promise<void> => {
         await host.files.remove(`${this.#folder}/${slot}.address`)
         await (await host.tryLock(`${this.#folder}/${slot}`))?.close() // removes what is left of its lock
       }
-      while ((this.#lock ??= await host.tryLock(`${this.#folder}/${this.slot}`)) === undefined) this.slot++
+      await Promise.all(slots.ended.map(clear))
+      while (this.#lock === undefined) {
+        if (!slots.running.includes(this.slot)) this.#lock = await host.tryLock(`${this.#folder}/${this.slot}`)
+        if (this.#lock === undefined) this.slot++
+      }
       const writer = { files: host.files, port: this.slot }
       const version = `${this.#dataDir}/version`
       const machine = { id: randomUint48(() => host.random()), createdAt: Math.max(0, Math.floor(host.wallClock())) }
@@ -289,19 +294,21 @@ class ProcessRegistry implements StartGate {
 
   /** Returns the other registered processes. */
   async #others(): Promise<Registration[]> {
+    return this.#othersIn((await this.#slots()).running)
+  }
+
+  #othersIn(running: readonly number[]): Registration[] {
     const { files } = this.#context.host
-    const slots = (await this.#slots(true)).filter((slot) => slot !== this.slot || this.#lock === undefined)
+    const slots = running.filter((slot) => slot !== this.slot || this.#lock === undefined)
     return slots.flatMap((slot) => readJson(files, `${this.#folder}/${slot}.address`, []) as Registration | [])
   }
 
-  /** Returns the slots that have an address file, and whose process is running or has ended. */
-  async #slots(isRunning: boolean): Promise<number[]> {
+  /** Returns the slots that have an address file, by whether their process is running. */
+  async #slots(): Promise<Record<'running' | 'ended', number[]>> {
     const { host } = this.#context
-    const slots: number[] = []
-    for (const name of await host.files.list(this.#folder)) {
-      const slot = Number(/^(\d+)\.address$/.exec(name)?.[1])
-      if (slot >= 0 && (await host.isLocked(`${this.#folder}/${slot}`)) === isRunning) slots.push(slot)
-    }
-    return slots
+    const names = await host.files.list(this.#folder)
+    const slots = names.map((name) => Number(/^(\d+)\.address$/.exec(name)?.[1])).filter((slot) => slot >= 0)
+    const isLocked = await Promise.all(slots.map((slot) => host.isLocked(`${this.#folder}/${slot}`)))
+    return { running: slots.filter((_, i) => isLocked[i]), ended: slots.filter((_, i) => !isLocked[i]) }
   }
 }

@@ -486,11 +486,11 @@ export class QuorumLayer implements Layer<QuorumMessage> {
       .map(({ id }) => peers.on(id))
       .filter((processes) => processes.length > 0)
     const needed = proposer.breaksTies ? 0 : (voters.length >> 1) + Number(!isOwnVote)
-    while (!round.isFull && !isRetry && asked.length > needed) asked.splice(self % asked.length, 1)
+    if (!round.isFull && !isRetry) while (asked.length > needed) asked.splice(self % asked.length, 1)
     for (const processes of asked) {
       const first = processes.find(({ instance, status }) => instance === this.#preferred.get(status.machine.id))
-      for (const peer of isRetry ? processes : [first ?? (processes[self % processes.length] as Peer)])
-        targets.add(peer)
+      const chosen = first ?? processes[self % processes.length]
+      for (const peer of processes) if (isRetry || peer === chosen) targets.add(peer)
     }
     const request = { ...this.#request(round.isFull), round: round.number, lease: round.lease }
     for (const peer of targets) this.#send(peer, request)
