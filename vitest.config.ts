@@ -18,7 +18,7 @@ export const INTEROP: string[] = ['test/verify/interop/*.ts', '{packages/*/src,t
  */
 const LOOPBACK = [
   'test/verify/loopback/*.ts',
-  'test/{compatibility,docs,e2e,release,support}/**/*.test.ts',
+  'test/{compatibility,docs,e2e,parity,release,support}/**/*.test.ts',
   'packages/{hearsay/src/platform,common/src/node}/**/*.test.ts',
   'packages/{hearsay,extras}/src/**/{real-,fake-timers}*.test.ts',
   'packages/agent/src/**/*.test.ts',

@@ -35,7 +35,7 @@ export const SHARDS: Readonly<Record<string, Shard>> = {
   peers: shard(
     2,
     `swap consul-clients consul-diff serf-cluster serf-cli restarts keys queries coordinates alertmanager silences tls
-    gossipsub-interop socket-io metrics tracing`,
+    gossipsub-interop socket-io metrics tracing adapter-parity`,
   ),
   release: shard(
     2,
