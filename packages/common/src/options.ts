@@ -2,7 +2,7 @@ import { HearsayError } from './error-classes.ts'
 import { badOption, checkString } from './errors.ts'
 import { didYouMean } from './text.ts'
 import type { Overrides } from './overrides.ts'
-import { hasLoneSurrogate, utf8Length } from './utf8.ts'
+import { decodeUtf8, encodeUtf8, hasLoneSurrogate, utf8Length } from './utf8.ts'
 
 /** The longest delay that a timer supports, about 24 days. */
 export const MAX_DELAY_MS = 0x7fffffff
@@ -219,6 +219,18 @@ export function checkName(kind: string, name: string, maxBytes = 128): string {
     throw badOption(`${kind} name contains half of a surrogate pair, which UTF-8 cannot encode`)
   if (length >= 1 && length <= maxBytes) return name
   throw badOption(`${kind} name is ${length} bytes, but must be 1 to ${maxBytes}`)
+}
+
+/**
+ * Validates a name or a tag that Go peers may share. Lone surrogates are accepted only if they stand for such a peer's
+ * invalid bytes.
+ *
+ * @internal
+ * @throws {HearsayError} `ERR_BAD_OPTION` if other members would receive another text.
+ */
+export function checkEncodable(what: string, text: string): string {
+  if (!hasLoneSurrogate(checkString(what, text)) || decodeUtf8(encodeUtf8(text)) === text) return text
+  throw badOption(`${what} contains half of a surrogate pair, which UTF-8 cannot encode: call toWellFormed() on it`)
 }
 
 /**

@@ -1,14 +1,14 @@
 import { isUint8Array } from './bytes.ts'
 import { HearsayError } from './error-classes.ts'
 import { badOption } from './errors.ts'
-import { encodeUtf8 } from './utf8.ts'
+import { encodeWtf8 } from './utf8.ts'
 
 /**
  * Converts a payload to bytes. A Uint8Array is returned as is, not copied.
  * @throws {HearsayError} `ERR_BAD_OPTION` if the payload is neither a string nor a Uint8Array.
  */
 export function payloadBytes(payload: string | Uint8Array): Uint8Array {
-  if (typeof payload === 'string') return encodeUtf8(payload)
+  if (typeof payload === 'string') return encodeWtf8(payload)
   if (isUint8Array(payload)) return payload
   const advice = 'pass a string or a Uint8Array, for example the result of JSON.stringify'
   throw badOption(`the payload is of type ${typeof payload}: ${advice}`)
@@ -18,7 +18,7 @@ export function payloadBytes(payload: string | Uint8Array): Uint8Array {
  * Like {@link payloadBytes}, but always returns a copy. `slice()` would not work, because it does not copy a Buffer.
  */
 export function copyPayload(payload: string | Uint8Array): Uint8Array {
-  return typeof payload === 'string' ? encodeUtf8(payload) : new Uint8Array(payloadBytes(payload))
+  return typeof payload === 'string' ? encodeWtf8(payload) : new Uint8Array(payloadBytes(payload))
 }
 
 /**

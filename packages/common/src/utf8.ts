@@ -33,13 +33,13 @@ export function decodeUtf8(bytes: Uint8Array, start = 0, end: number = bytes.len
 }
 
 /** Returns the number of bytes that {@link writeUtf8} writes for `text`. */
-export function utf8Length(text: string): number {
+export function utf8Length(text: string, isWtf8 = false): number {
   let length = 0
   for (let i = 0; i < text.length; i++) {
     const unit = text.charCodeAt(i)
     if (unit < 0x80) length++
     else if (unit < 0x800) length += 2
-    else if (isEscapedByte(unit)) length++
+    else if (isEscapedByte(unit) && !isWtf8) length++
     else if (isPair(text, i)) {
       length += 4
       i++
@@ -48,8 +48,8 @@ export function utf8Length(text: string): number {
   return length
 }
 
-/** Writes `text` at `offset` and returns the offset just past it. */
-export function writeUtf8(text: string, into: Uint8Array, offset: number): number {
+/** Writes `text` at `offset` and returns the offset just past it. For `isWtf8`, see {@link encodeWtf8}. */
+export function writeUtf8(text: string, into: Uint8Array, offset: number, isWtf8 = false): number {
   let at = offset
   for (let i = 0; i < text.length; i++) {
     const unit = text.charCodeAt(i)
@@ -63,7 +63,7 @@ export function writeUtf8(text: string, into: Uint8Array, offset: number): numbe
       into[at++] = 0x80 | ((point >> 12) & 63)
       into[at++] = 0x80 | ((point >> 6) & 63)
       into[at++] = 0x80 | (point & 63)
-    } else if (isEscapedByte(unit)) into[at++] = unit & 0xff
+    } else if (isEscapedByte(unit) && !isWtf8) into[at++] = unit & 0xff
     else {
       into[at++] = 0xe0 | (unit >> 12)
       into[at++] = 0x80 | ((unit >> 6) & 63)
@@ -78,6 +78,33 @@ export function encodeUtf8(text: string): Uint8Array {
   const bytes = new Uint8Array(utf8Length(text))
   writeUtf8(text, bytes, 0)
   return bytes
+}
+
+/**
+ * Encodes `text` as WTF-8: UTF-8 in which every lone surrogate takes three bytes, like other code points of its size.
+ * It preserves every string, whereas {@link encodeUtf8} preserves the bytes of Go peers. Use it for values.
+ */
+export function encodeWtf8(text: string): Uint8Array {
+  const bytes = new Uint8Array(utf8Length(text, true))
+  writeUtf8(text, bytes, 0, true)
+  return bytes
+}
+
+/**
+ * Decodes the result of {@link encodeWtf8}. It is slower than `utf8`, so try that decoder first.
+ * @param utf8 - Decodes the parts between the surrogates, and decides what happens to invalid bytes.
+ */
+export function decodeWtf8(bytes: Uint8Array, utf8: { decode(bytes: Uint8Array): string }): string {
+  let text = ''
+  let start = 0
+  for (let at = 0; at + 2 < bytes.length; at++) {
+    if (bytes[at] !== 0xed) continue
+    if (((bytes[at + 1] as number) & 0xe0) !== 0xa0 || ((bytes[at + 2] as number) & 0xc0) !== 0x80) continue
+    if (at > start) text += utf8.decode(bytes.subarray(start, at))
+    text += String.fromCharCode(codePointAt(bytes, at, 3))
+    start = at + 3
+  }
+  return text + utf8.decode(bytes.subarray(start))
 }
 
 /** Returns whether `text` contains an unpaired surrogate. Such a string may change when it is encoded and decoded. */

@@ -1,5 +1,6 @@
 import {
   badOption,
+  checkEncodable,
   checkOptions,
   choices,
   DURATION,
@@ -144,6 +145,7 @@ export function packTags(tags: Readonly<Record<string, string>>): Uint8Array {
     throw badOption('tags must be an object of strings, such as { role: "web" }')
   for (const [key, value] of Object.entries(tags)) {
     if (typeof value !== 'string') throw badOption(`tag "${key}" must be a string, got ${typeof value}`)
+    checkEncodable(`tag "${checkEncodable('the name of a tag', key)}"`, value)
   }
   const meta = encodeTags(tags)
   if (meta.length > MAX_META_BYTES) {
@@ -169,7 +171,7 @@ function checkName(name: string): string {
 function checkLabel(label: string | undefined): string | undefined {
   if (label === undefined || label === '') return undefined
   if (utf8Length(label) > 255) throw badOption(`label is ${utf8Length(label)} bytes, but must be at most 255`)
-  return label
+  return checkEncodable('label', label)
 }
 
 /** The validation rules for the `serf` option. Every numeric setting must be at least 1. */

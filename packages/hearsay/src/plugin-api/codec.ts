@@ -2,7 +2,10 @@ import {
   badOption,
   checkValue,
   choices,
+  decodeWtf8,
+  encodeWtf8,
   errorMessage,
+  hasLoneSurrogate,
   HearsayError,
   isUint8Array,
   type Rule,
@@ -33,8 +36,9 @@ export interface Codec<T> {
 }
 
 /**
- * The built-in codecs. `'structured'` preserves primitives, arrays, plain objects, `Uint8Array`s, `Date`s, `Map`s and
- * `Set`s. It rejects any other value with `ERR_NOT_PLAIN`.
+ * The built-in codecs. `'structured'` preserves primitives, arrays, plain objects, typed arrays, `Date`s, `Map`s, `Set`s
+ * and errors. It sends a class instance as the result of its `toJSON()`, or else as a plain object with its fields. If
+ * data would be lost, it rejects the value with `ERR_NOT_PLAIN`.
  */
 export type CodecName = 'bytes' | 'text' | 'json' | 'structured'
 
@@ -95,13 +99,14 @@ const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
 const scratch = new Uint8Array(8192)
 
 /**
- * Decodes UTF-8, replacing invalid bytes with U+FFFD.
+ * Decodes UTF-8, replacing invalid bytes with U+FFFD. Half of a surrogate pair, as a codec sends it, is preserved.
  *
  * @example
  * decodeText(new Uint8Array([104, 105])) // 'hi'
  */
 export function decodeText(bytes: Uint8Array): string {
-  return decoder.decode(bytes)
+  const text = decoder.decode(bytes)
+  return text.includes('\ufffd') ? decodeWtf8(bytes, decoder) : text
 }
 
 const CODECS: Readonly<Record<CodecName, Codec<unknown>>> = {
@@ -234,6 +239,7 @@ export function encodeValue(codec: Codec<unknown>, value: unknown): Uint8Array {
 }
 
 function encodeText(text: string): Uint8Array {
+  if (hasLoneSurrogate(text)) return encodeWtf8(text)
   if (3 * text.length > scratch.length) return encoder.encode(text) // a UTF-16 code unit takes at most 3 bytes
   return scratch.subarray(0, encoder.encodeInto(text, scratch).written)
 }

@@ -8,7 +8,14 @@ import { dataNetwork } from '../../../../test/support/data-node.ts'
 const roundTrip = (value: unknown): unknown => decodeStructured(encodeStructured(value))
 const nested = (depth: number): unknown => (depth === 0 ? 0 : [nested(depth - 1)])
 
-const text = fc.oneof(fc.string({ unit: 'binary' }), fc.string({ unit: 'binary', minLength: 60, maxLength: 200 }))
+const halves = fc.string({
+  unit: fc.constantFrom('\ud83d', '\ude00', '\udcc3', '\udca9', '\ufffd', '\ud7ff', 'é', 'a'),
+})
+const text = fc.oneof(
+  halves,
+  fc.string({ unit: 'binary' }),
+  fc.string({ unit: 'binary', minLength: 60, maxLength: 200 }),
+)
 const { value: values } = fc.letrec((tie) => ({
   value: fc.oneof(
     { depthSize: 'small' },
@@ -71,24 +78,19 @@ describe('the structured codec', () => {
     '({ [Symbol()]: 1 })',
     'new (class Order {})()',
     'Object.create({ inherited: 1 })',
-    'new Error()',
     '/a/',
     'Promise.resolve()',
-    'new Float32Array(1)',
-    'new ArrayBuffer(1)',
-    'new Number(1)',
-    'new (class List extends Array {})()',
-    'new (class Index extends Map {})()',
-    'new (class Set extends globalThis.Set {})()',
-    'new (class Date extends globalThis.Date {})()',
+    'new (class Index extends Map { name = "a" })()',
+    'new (class List extends Array { total = 7 })()',
+    'new (class Price { unit = "INR"; #paise = 5; get paise() { return this.#paise } })()',
+    'new (class extends (class { #id = 5; id() { return this.#id } }) { name = "a" })()',
+    'new WeakMap()',
+    '({ onDone() {} })',
+    'new (class Loop { toJSON() { return new Loop() } })()',
     'new (class Map { *[Symbol.iterator]() {} })()',
     'new (class Date {})()',
     'Object.create(Map.prototype)',
-    '[1, , 2]',
     'new Array(1e7)',
-    '"\\ud800"',
-    '"\\ud800".padEnd(1000)',
-    '({ "\\udc00": 1 })',
     '10n ** 1024n',
     'const a = {}; a.left = a.right = a',
     'Array.from({ length: 65 }).reduce((inner) => [inner], 0)',

@@ -1,4 +1,12 @@
-import { ByteReader, ByteWriter, hasLoneSurrogate, HearsayError, isUint8Array } from 'hearsay-common'
+import {
+  ByteReader,
+  ByteWriter,
+  decodeWtf8,
+  encodeWtf8,
+  hasLoneSurrogate,
+  HearsayError,
+  isUint8Array,
+} from 'hearsay-common'
 import { hasSymbolKey, isPlainObject } from '../codec/plain-value.ts'
 import { hasCollisions } from './hash-collisions.ts'
 
@@ -10,7 +18,10 @@ const MAX_BIGINT_DIGITS = 1024
  * short strings.
  */
 const NATIVE_TEXT_LENGTH = 128
+/** The maximum length of an array with holes. Each hole takes a byte, although it takes no memory in the array. */
+const MAX_SPARSE_LENGTH = 65_536
 
+const PRESERVED = 'primitives, arrays, plain objects, typed arrays, Dates, Maps and Sets'
 const COLLISIONS = 'too many numbers in a Set or a Map have the same hash'
 
 /** Node.js's `Buffer` class. Undefined in a browser, where an encoded `Buffer` is decoded as a `Uint8Array`. */
@@ -34,20 +45,55 @@ const TYPES = {
   map: 12,
   set: 13,
   buffer: 14,
+  binary: 15,
+  error: 16,
 }
+/** The types with the tag `binary`. The byte after that tag is an index into this list. */
+const BINARY_TYPES = [
+  ArrayBuffer,
+  DataView,
+  Int8Array,
+  Uint8ClampedArray,
+  Int16Array,
+  Uint16Array,
+  Int32Array,
+  Uint32Array,
+  Float32Array,
+  Float64Array,
+  BigInt64Array,
+  BigUint64Array,
+] as const
+const ERROR_TYPES: readonly ErrorConstructor[] = [
+  EvalError,
+  RangeError,
+  ReferenceError,
+  SyntaxError,
+  TypeError,
+  URIError,
+]
+/** The properties of an error that are not enumerable. */
+const ERROR_FIELDS: readonly string[] = ['name', 'message', 'stack', 'cause', 'errors']
 const CONSTANTS: readonly unknown[] = [undefined, null, false, true]
 
 /**
- * Encodes a value so that {@link decodeStructured} returns an equal value. It throws for an unsupported type, such as a
- * class instance or a symbol key, which JSON would silently change. Extra properties of collections are not encoded.
+ * Encodes a value for {@link decodeStructured}. Primitives, arrays, plain objects, typed arrays, `Date`s, `Map`s, `Set`s
+ * and errors keep their type. Any other object is encoded as the result of its `toJSON()`, or else as a plain object
+ * with its fields. Extra properties of arrays, `Map`s and `Set`s are not encoded.
  *
- * @throws {HearsayError} `ERR_NOT_PLAIN`
+ * @throws {HearsayError} `ERR_NOT_PLAIN` if data would be lost, as with a function, a symbol or a private field.
  * @example
  * const payload = encodeStructured({ at: new Date(0) })
  */
 export function encodeStructured(value: unknown): Uint8Array {
   const writer = new ByteWriter()
-  write(value, writer, 0)
+  write(value, writer, 0, false)
+  return writer.toBytes()
+}
+
+/** Like {@link encodeStructured}, but rejects errors and class instances, because their classes are not preserved. */
+export function encodeExact(value: unknown): Uint8Array {
+  const writer = new ByteWriter()
+  write(value, writer, 0, true)
   return writer.toBytes()
 }
 
@@ -89,7 +135,8 @@ export function decodeBounded(bytes: Uint8Array, max: DecodeLimits): unknown {
   return value
 }
 
-function write(value: unknown, into: ByteWriter, nesting: number): void {
+/** @param isExact - Whether to reject an object that would be decoded with another class. */
+function write(value: unknown, into: ByteWriter, nesting: number, isExact: boolean): void {
   if (nesting > MAX_NESTING) throw unsupported(`a value that is circular or nested over ${MAX_NESTING} levels deep`)
   if (typeof value === 'string') {
     into.byte(TYPES.text)
@@ -104,30 +151,101 @@ function write(value: unknown, into: ByteWriter, nesting: number): void {
     into.byte(TYPES.bigint)
     into.text(String(value))
   } else if (CONSTANTS.includes(value)) into.byte(CONSTANTS.indexOf(value))
-  else if (typeof value === 'object') writeObject(value as object, into, nesting + 1)
+  else if (typeof value === 'object') writeObject(value as object, into, nesting + 1, isExact)
   else throw unsupported(`a ${typeof value}`)
 }
 
-function writeObject(value: object, into: ByteWriter, nesting: number): void {
-  if (isPlainObject(value) && !Array.isArray(value)) {
-    const names = Object.keys(value)
-    if (hasSymbolKey(value)) throw unsupported('a property whose key is a symbol')
+function writeObject(value: object, into: ByteWriter, nesting: number, isExact: boolean): void {
+  if (isPlainObject(value) && !Array.isArray(value) && !hasOwnToJson(value)) {
     into.byte(TYPES.object)
-    into.integer(names.length)
-    for (const name of names) {
-      writeText(name, into)
-      write(Reflect.get(value, name), into, nesting)
-    }
+    writeProperties(value, Object.keys(value), into, nesting, isExact)
   } else if (isUint8Array(value)) {
     into.byte(NODE_BUFFER?.isBuffer(value) === true ? TYPES.buffer : TYPES.bytes)
     into.bytes(value)
-  } else if (Array.isArray(value) && isDirectInstance(value)) writeItems(TYPES.array, value, into, nesting)
+  } else if (Array.isArray(value) && isDirectInstance(value)) writeItems(TYPES.array, value, into, nesting, isExact)
   else if (isBuiltIn(value, 'Date', Date.prototype, 'getTime')) {
     into.byte(TYPES.date)
     into.double(value.getTime())
-  } else if (isBuiltIn(value, 'Map', Map.prototype, 'has')) writeItems(TYPES.map, [...value].flat(), into, nesting)
-  else if (isBuiltIn(value, 'Set', Set.prototype, 'has')) writeItems(TYPES.set, [...value], into, nesting)
-  else throw unsupported(`an instance of ${value.constructor?.name}`)
+  } else if (isBuiltIn(value, 'Map', Map.prototype, 'has'))
+    writeItems(TYPES.map, [...value].flat(), into, nesting, isExact)
+  else if (isBuiltIn(value, 'Set', Set.prototype, 'has')) writeItems(TYPES.set, [...value], into, nesting, isExact)
+  else writeInstance(value, into, nesting, isExact)
+}
+
+function writeInstance(value: object, into: ByteWriter, nesting: number, isExact: boolean): void {
+  const tag = tagOf(value)
+  const binary = BINARY_TYPES.findIndex(({ name }) => name === tag && name === value.constructor?.name)
+  if (binary >= 0) {
+    into.byte(TYPES.binary)
+    into.byte(binary)
+    const isView = ArrayBuffer.isView(value)
+    into.bytes(
+      isView ? new Uint8Array(value.buffer, value.byteOffset, value.byteLength) : new Uint8Array(value as ArrayBuffer),
+    )
+  } else if (isExact) {
+    const problem = `an instance of ${value.constructor?.name} would lose its class and methods on another member`
+    throw new HearsayError('ERR_NOT_PLAIN', `${problem}: use ${PRESERVED}, or pass a codec that restores the class`)
+  } else if (tag === 'Error' && !hasToJson(value)) {
+    into.byte(TYPES.error)
+    const hidden = ERROR_FIELDS.filter((name) => name in value && !isEnumerable(value, name))
+    writeProperties(value, [...hidden, ...Object.keys(value)], into, nesting, false)
+  } else write(dataOf(value), into, nesting, false)
+}
+
+/** Returns what stands for an object whose class cannot be preserved. @throws {HearsayError} If data would be lost. */
+function dataOf(value: object): unknown {
+  const json = hasToJson(value) ? value.toJSON('') : value
+  // `toJSON() { return { ...this } }` copies itself, if it is an own property.
+  if (typeof json === 'object' && json !== null && hasOwnToJson(json)) {
+    const { toJSON: _, ...fields } = json
+    return fields
+  }
+  if (json !== value) return json
+  const tag = tagOf(value)
+  const fields = Object.keys(value)
+  if (tag === 'Number' || tag === 'String' || tag === 'Boolean' || tag === 'BigInt') return value.valueOf()
+  if (!hasPrivateFields(value)) {
+    if (Array.isArray(value) && fields.length === value.length) return Array.from(value)
+    if (value instanceof Map && fields.length === 0) return new Map(value)
+    if (value instanceof Set && fields.length === 0) return new Set(value)
+    // An instance without any field keeps its data elsewhere, such as in a WeakMap or in native code.
+    if (tag === 'Object' && fields.length > 0) return { ...value }
+  }
+  const problem = `an instance of ${value.constructor?.name} cannot be sent to other members without losing data`
+  throw new HearsayError('ERR_NOT_PLAIN', `${problem}: give it a toJSON() method, use ${PRESERVED}, or pass a codec`)
+}
+
+function hasToJson(value: object): value is { toJSON(key: string): unknown } {
+  return typeof (value as { toJSON?: unknown }).toJSON === 'function'
+}
+
+function hasOwnToJson(value: object): value is { toJSON(key: string): unknown } {
+  return hasToJson(value) && isEnumerable(value, 'toJSON')
+}
+
+function isEnumerable(value: object, name: string): boolean {
+  return Object.prototype.propertyIsEnumerable.call(value, name)
+}
+
+function tagOf(value: object): string {
+  return Object.prototype.toString.call(value).slice('[object '.length, -1)
+}
+
+/** The results of {@link hasPrivateFields}, by prototype. */
+const privateFields = new WeakMap<object, boolean>()
+
+/** Returns whether one of an object's classes uses a `#field`. Only the source of a class tells that. */
+function hasPrivateFields(value: object): boolean {
+  const prototype = Object.getPrototypeOf(value) as object | null
+  if (prototype === null) return false
+  let result = privateFields.get(prototype)
+  if (result === undefined) {
+    const source =
+      typeof prototype.constructor === 'function' ? Function.prototype.toString.call(prototype.constructor) : ''
+    result = /\bthis\.#[\w$]+(?![\w$(])/.test(source) || hasPrivateFields(prototype)
+    privateFields.set(prototype, result)
+  }
+  return result
 }
 
 /** Returns whether the object's class extends no other class. */
@@ -151,21 +269,43 @@ function isBuiltIn<T extends object>(value: object, name: string, prototype: T, 
   }
 }
 
-function writeItems(type: number, items: readonly unknown[], into: ByteWriter, nesting: number): void {
+function writeProperties(
+  value: object,
+  names: readonly string[],
+  into: ByteWriter,
+  nesting: number,
+  isExact: boolean,
+): void {
+  if (hasSymbolKey(value)) throw unsupported('a property whose key is a symbol')
+  into.integer(names.length)
+  for (const name of names) {
+    writeText(name, into)
+    write(Reflect.get(value, name), into, nesting, isExact)
+  }
+}
+
+function writeItems(
+  type: number,
+  items: readonly unknown[],
+  into: ByteWriter,
+  nesting: number,
+  isExact: boolean,
+): void {
   const { length } = items
   if (type !== TYPES.array && hasCollisions(items, type === TYPES.map ? 2 : 1))
     throw new HearsayError('ERR_NOT_PLAIN', `${COLLISIONS}, which makes it very slow: use strings as its keys`)
   into.byte(type)
   into.integer(length)
   for (let i = 0; i < length; i++) {
-    if (!(i in items)) throw unsupported('a sparse array')
-    write(items[i], into, nesting)
+    if (length > MAX_SPARSE_LENGTH && !(i in items))
+      throw unsupported(`a sparse array of over ${MAX_SPARSE_LENGTH} items`)
+    write(items[i], into, nesting, isExact)
   }
 }
 
 function writeText(text: string, into: ByteWriter): void {
-  if (hasLoneSurrogate(text)) throw unsupported('a string with half of a surrogate pair')
-  if (text.length < NATIVE_TEXT_LENGTH) into.text(text)
+  if (hasLoneSurrogate(text)) into.bytes(encodeWtf8(text))
+  else if (text.length < NATIVE_TEXT_LENGTH) into.text(text)
   else into.bytes(encoder.encode(text))
 }
 
@@ -177,6 +317,11 @@ function readText(from: ByteReader): string {
 function decodeText(bytes: Uint8Array): string | undefined {
   try {
     return decoder.decode(bytes)
+  } catch {
+    // it may have a lone surrogate
+  }
+  try {
+    return decodeWtf8(bytes, decoder)
   } catch {
     return undefined
   }
@@ -202,6 +347,10 @@ function readObject(type: number, from: ByteReader, nesting: number, usage: Usag
       const bytes = from.bytes('a byte array')
       return NODE_BUFFER?.from(bytes.buffer, bytes.byteOffset, bytes.length) ?? bytes
     }
+    case TYPES.binary:
+      return readBinary(from)
+    case TYPES.error:
+      return toError(readProperties(from, nesting, usage))
     case TYPES.array:
       return readItems(from, nesting, usage)
     case TYPES.object:
@@ -229,6 +378,28 @@ function readObject(type: number, from: ByteReader, nesting: number, usage: Usag
   }
 }
 
+function readBinary(from: ByteReader): unknown {
+  const type = BINARY_TYPES[from.byte('the type of a typed array')] ?? from.fail('unknown typed array')
+  const { buffer } = new Uint8Array(from.raw('a typed array', from.integer('the length of a typed array')))
+  if ('BYTES_PER_ELEMENT' in type && buffer.byteLength % type.BYTES_PER_ELEMENT !== 0) from.fail('bad typed array')
+  return type === ArrayBuffer ? buffer : Reflect.construct(type, [buffer])
+}
+
+function toError(fields: object): Error {
+  const { stackTraceLimit } = Error as { stackTraceLimit?: unknown }
+  Reflect.set(Error, 'stackTraceLimit', 0) // capturing a stack is slow, and the sender's stack replaces it
+  const error = new (ERROR_TYPES.find(({ name }) => name === Reflect.get(fields, 'name')) ?? Error)()
+  Reflect.set(Error, 'stackTraceLimit', stackTraceLimit)
+  for (const [name, value] of Object.entries(fields))
+    Object.defineProperty(error, name, {
+      value,
+      writable: true,
+      enumerable: !ERROR_FIELDS.includes(name),
+      configurable: true,
+    })
+  return error
+}
+
 function readItems(from: ByteReader, nesting: number, usage: Usage): unknown[] {
   const items: unknown[] = []
   for (let left = from.count('items'); left > 0; left--) items.push(read(from, nesting, usage))
@@ -250,6 +421,5 @@ function readProperties(from: ByteReader, nesting: number, usage: Usage): object
 }
 
 function unsupported(what: string): HearsayError {
-  const types = 'primitives, arrays, plain objects, Uint8Arrays, Dates, Maps and Sets'
-  return new HearsayError('ERR_NOT_PLAIN', `${what} cannot be sent to other members: use ${types}, or pass a codec`)
+  return new HearsayError('ERR_NOT_PLAIN', `${what} cannot be sent to other members: use ${PRESERVED}, or pass a codec`)
 }

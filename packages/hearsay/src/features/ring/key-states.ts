@@ -1,7 +1,7 @@
 import { BoundedMap, errorMessage, HearsayError, sameBytes } from 'hearsay-common'
 import { isThenable } from 'hearsay-common/io'
 import { decodeText, SchemaCodec } from '../../plugin-api/codec.ts'
-import { encodeStructured } from '../../plugin-api/structured-codec.ts'
+import { encodeExact } from '../../plugin-api/structured-codec.ts'
 import type { RingState } from './api.ts'
 import type { RingContext } from './context.ts'
 import type { KeyState } from './handoff.ts'
@@ -323,7 +323,7 @@ function isPartOf(part: unknown, whole: unknown): boolean {
 
 function isSamePlainValue(a: unknown, b: unknown): boolean {
   try {
-    return sameBytes(encodeStructured(a), encodeStructured(b))
+    return sameBytes(encodeExact(a), encodeExact(b))
   } catch {
     return false
   }

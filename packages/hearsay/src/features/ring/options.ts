@@ -16,6 +16,7 @@ import type { BaseNode } from '../../node/base-node.ts'
 import { type Codec, CODEC, type CodecOption, resolveCodec, SchemaCodec } from '../../plugin-api/codec.ts'
 import { subjectOf } from '../../plugin-api/handle.ts'
 import { OperationChannel } from '../../plugin-api/operations.ts'
+import { decodeStructured, encodeExact } from '../../plugin-api/structured-codec.ts'
 import { hasParts, type RequestContext } from '../rpc/index.ts'
 import type { BalanceOptions, RingOptions, RingState } from './api.ts'
 import { type Call, withChain } from './call-chain.ts'
@@ -103,6 +104,8 @@ export function ringSettings(node: BaseNode, name: string, options: RingOptions)
   const codecOf = (part: 'request' | 'response' | 'state'): Codec<unknown> =>
     resolveCodec(parts ? (parts[part] ?? 'structured') : (codec as CodecOption))
   const codecs = { request: codecOf('request'), response: codecOf('response'), state: codecOf('state') }
+  // A state is used in place, so a lost class would go unnoticed until the key moves to another member.
+  if (codecs.state === resolveCodec('structured')) codecs.state = { encode: encodeExact, decode: decodeStructured }
   const hasSchema = codecs.state instanceof SchemaCodec
   const isMap = state !== undefined && isPlainMap(state)
   const isAsync = Object.prototype.toString.call(handle) === '[object AsyncFunction]'

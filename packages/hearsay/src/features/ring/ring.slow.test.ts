@@ -175,7 +175,7 @@ describe('ring: requests', () => {
     expect(await cluster.codeOf(view.request('hangs', 0, { timeoutMs: 500 }), 510)).toBe('ERR_TIMEOUT')
     expect(await cluster.codeOf(view.request('function'))).toBe('ERR_NOT_PLAIN')
     expect(await cluster.codeOf(view.request('huge'))).toBe('ERR_TOO_LARGE')
-    expect(await cluster.codeOf(view.request('x', new Error('no')))).toBe('ERR_NOT_PLAIN')
+    expect(await cluster.codeOf(view.request('x', Promise.resolve()))).toBe('ERR_NOT_PLAIN')
     expect(await cluster.codeOf(view.request('x', new Uint8Array(16 << 20)))).toBe('ERR_TOO_LARGE')
     expect(await cluster.codeOf(view.request('x'.repeat(1025)))).toBe('ERR_TOO_LARGE')
     expect(await cluster.codeOf(view.request('x', 0, { signal: AbortSignal.abort() }))).toBe('ERR_ABORTED')

@@ -1,4 +1,12 @@
-import { badOption, checkOptions, checkString, copyPayload, HearsayError, utf8Length } from 'hearsay-common'
+import {
+  badOption,
+  checkEncodable,
+  checkOptions,
+  checkString,
+  copyPayload,
+  HearsayError,
+  utf8Length,
+} from 'hearsay-common'
 import { coordinateCodec } from '../../codec/index.ts'
 import { MAX_WITNESSED_TIME } from '../../core/lamport-clock.ts'
 import { type CoordinateRejectedEvent, Coordinates } from '../../membership/coordinates/coordinates.ts'
@@ -84,7 +92,7 @@ function sendEvent(
   options: SendOptions,
 ): SendResult {
   assertSerf(context, 'user events')
-  checkString('an event name', name)
+  checkEncodable('an event name', name)
   checkOptions(options, { coalesce: 'boolean' })
   const { membership, settings } = context
   const { layer } = membership.serf

@@ -1,7 +1,7 @@
 import {
   badOption,
   checkOptions,
-  checkString,
+  checkEncodable,
   HearsayError,
   integers,
   positiveNumbers,
@@ -42,7 +42,7 @@ export function isInternal(name: string): boolean {
  * @throws {HearsayError} `ERR_BAD_OPTION` or `ERR_ABORTED`.
  */
 export function validateQuery(name: string, payload: Uint8Array, options: QueryOptions): void {
-  validateQueryOptions(checkString('a query name', name), options)
+  validateQueryOptions(checkEncodable('a query name', name), options)
   if (isInternal(name) && (name !== PING || payload.length > 0)) {
     const reason = `query names that start with ${SERF_PREFIX} or ${HEARSAY_PREFIX} are reserved`
     throw badOption(`${reason}; only ${PING} may be sent, without a payload`)
