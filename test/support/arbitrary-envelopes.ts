@@ -530,7 +530,7 @@ export const envelopes: fc.Arbitrary<Envelope> = fc.oneof(
       committed: uint,
     }),
     time: uint,
-    isFull: flag,
+    fullPools: fc.nat(3),
     hasDiskFailed: flag,
     tombstoneMinutes: uint,
     records: bytes,

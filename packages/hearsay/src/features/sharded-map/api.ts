@@ -46,12 +46,14 @@ export interface ShardedMapOptions<T = unknown> extends Pick<RingOptions, 'weigh
    * The memory that this node gives to the map's keys and backups, in bytes. An entry counts as its key and value plus
    * 200 bytes. The map's index takes up to 2.3 MB.
    *
-   * A write that does not fit fails with `ERR_STORE_FULL`. A session store and a Keyv store evict entries instead.
+   * A write that does not fit fails with `ERR_STORE_FULL`. Sessions, cached values and limiters' counts are evicted
+   * instead.
    *
-   * The limit is not strict. Sessions may exceed it by a fifth. A node may also exceed it after a failover, or when it
-   * stores the backups of a burst of writes.
+   * The limit is not strict. New sessions and cached values can always use a further fifth, and counts a further
+   * quarter. A node may also exceed it after a failover, or when it stores the backups of a burst of writes.
    *
-   * Default: a fifth of the JavaScript heap's limit, divided among the maps without this option, and at most 512 MiB.
+   * Default: the maps without this option share a fifth of the JavaScript heap's limit, by what they use. One map gets
+   * at most 512 MiB.
    */
   readonly maxBytes?: number | undefined
   /** Closes the map when aborted. */

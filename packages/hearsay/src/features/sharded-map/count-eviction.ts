@@ -3,7 +3,7 @@ import { type Count, prefixOf } from './count.ts'
 import type { Holder } from './holder.ts'
 import { checkRoom } from './memory.ts'
 import type { LocalShard } from './protocol/replicated-shards.ts'
-import { Entry, sizeOf } from './protocol/shard-copy.ts'
+import { Entry, sizeOf, USES } from './protocol/shard-copy.ts'
 
 /**
  * A search samples about `size` keys, and picks the fraction `share` of one limiter's counts as victims. A limiter with
@@ -11,7 +11,9 @@ import { Entry, sizeOf } from './protocol/shard-copy.ts'
  */
 const SAMPLE = { size: 4096, share: 1 / 8, min: 32 } as const
 /** A placeholder entry, used to estimate the memory that a new count needs. */
-const NEW_COUNT = new Entry({ writer: 0, version: 0 }, new Uint8Array(8), 0)
+const NEW_COUNT = new Entry({ writer: 0, version: 0 }, new Uint8Array(8), 0, USES.count)
+/** The approximate memory of a count with its share of the index, used to estimate the number of counts. */
+const COUNT_BYTES = 250
 
 interface Victim {
   readonly shard: number
@@ -23,7 +25,7 @@ interface Victim {
 /**
  * Makes room for new counts in a full map. It evicts the lowest counts of the limiter that has the most keys, and
  * evicts bans last. A flood of new keys therefore does not reset a client that is at its limit, or the clients of
- * another limiter.
+ * another limiter. The application's own numbers are never evicted.
  */
 export class CountEviction {
   readonly #holder: Holder
@@ -31,7 +33,7 @@ export class CountEviction {
   /** The counts to evict next, sorted so that the lowest count is last. */
   #victims: Victim[] = []
 
-  /** @param countOf - Returns undefined for an entry that is not a count. */
+  /** @param countOf - Returns undefined for a count that has expired, or cannot be decoded. */
   constructor(holder: Holder, countOf: (entry: Entry) => Count | undefined) {
     this.#holder = holder
     this.#countOf = countOf
@@ -48,7 +50,8 @@ export class CountEviction {
     this.#holder.problems.onFull('is full, and forgets the lowest counts')
     const isCrowded = refusal.code === 'ERR_TOO_LARGE'
     while (this.#victims.length > 0 && !this.#isCurrent(this.#victims.at(-1) as Victim)) this.#victims.pop()
-    if (!isCrowded && this.#victims.length === 0) this.#victims = this.#lowestIn(shards.local, shards.local.keys)
+    if (!isCrowded && this.#victims.length === 0)
+      this.#victims = this.#lowestIn(shards.local, shards.local.countBytes / COUNT_BYTES)
     const victims = isCrowded ? this.#lowestIn([shard], shard.copy.size) : this.#victims
     if (victims.length === 0) return undefined // a few counts may exceed the limit
     // Free twice as much as the new count needs, so that a map shrinks again after a failover has overfilled it.
@@ -67,7 +70,7 @@ export class CountEviction {
   }
 
   /**
-   * Chooses victims from an even sample of the `total` keys. Sampling whole shards instead could miss a shard that a
+   * Chooses victims from an even sample of the `total` counts. Sampling whole shards instead could miss a shard that a
    * client has flooded with keys.
    */
   #lowestIn(shards: Iterable<LocalShard>, total: number): Victim[] {
@@ -78,8 +81,8 @@ export class CountEviction {
     let largest: Victim[] = []
     for (const shard of shards) {
       for (const key of ownership.isOwner(shard.id) ? shard.keys() : []) {
-        const entry = position++ % step === 0 ? shard.get(key) : undefined
-        const count = entry && this.#countOf(entry)
+        const entry = shard.get(key)
+        const count = entry?.use === USES.count && position++ % step === 0 ? this.#countOf(entry) : undefined
         if (entry === undefined || count === undefined) continue
         const victims = byPrefix.get(prefixOf(key)) ?? []
         byPrefix.set(prefixOf(key), victims)

@@ -67,7 +67,7 @@ export class Counters {
     this.#holder = holder
     this.#client = client
     this.#service = service
-    this.#table = new RecentCounts(holder.options.maxBytes)
+    this.#table = new RecentCounts(() => holder.shards.account.maxBytes)
   }
 
   /** Runs a `count` operation. Resolves with the new count, or for `reset` with the old one. */

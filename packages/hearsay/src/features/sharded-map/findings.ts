@@ -10,7 +10,7 @@ const FULL_MS = 600_000
 /** A map that uses more than this multiple of `maxBytes` has been overfilled by a change of the members. */
 const OVERFULL_MULTIPLE = 1.25
 /** What to do about a full map. */
-export const FULL_ADVICE = 'delete keys, shorten their TTLs, add members, or raise maxBytes'
+export const FULL_ADVICE = 'delete keys, shorten their TTLs, add members, or raise maxBytes or the heap limit'
 /** The advice for keys whose copies are all on failed members. */
 const AWAITED_ADVICE = {
   quorum: `start them or repair the network; if they are dead, ${TAKE_OVER}, which gives their keys up`,
@@ -23,7 +23,6 @@ export type DiskState = 'none' | 'opening' | 'full' | 'open' | HearsayError
 /** The settings of the map that its findings depend on. */
 export interface FindingOptions {
   readonly backups: number
-  readonly maxBytes: () => number
   readonly storage: { readonly directory: MapDirectory } | undefined
 }
 
@@ -107,13 +106,10 @@ export class MapFindings {
       const { code, message, advice } = this.#full
       findings.push({ code, message, advice })
     }
-    const { bytes } = this.#replication.local
-    if (
-      this.#full === undefined &&
-      bytes > OVERFULL_MULTIPLE * this.#options.maxBytes() &&
-      this.#replication.isSettled
-    ) {
-      const message = `${settings.subject} does not fit: it uses ${bytes} bytes on this node, which is more than maxBytes`
+    const { account, owner, local, isSettled } = this.#replication
+    const pools = ['kept', 'counts', owner.isCache() ? 'spare' : 'sessions'] as const
+    if (this.#full === undefined && isSettled && pools.some((pool) => account.exceeds(pool, 0, OVERFULL_MULTIPLE))) {
+      const message = `${settings.subject} does not fit: it uses ${local.bytes} bytes on this node, which is more than its limit`
       findings.push({ code: 'ERR_STORE_FULL', message, advice: FULL_ADVICE })
     }
     const { isActive, isHung } = this.#replication.failover

@@ -20,6 +20,11 @@ import { TombstonePolicy } from './tombstone-policy.ts'
 
 /** The most keys that a leaving member lists when it reports the keys that it could not hand over. */
 const MAX_REPORTED_KEYS = 10_000
+/**
+ * The fraction of the heap that all maps without `maxBytes` share. The rest is left for the application, and for the
+ * keys that this node takes over when a member fails.
+ */
+const HEAP_SHARE = 1 / 5
 
 /** The settings and the services that a {@link Holder} needs from its plugin. */
 export interface HolderOptions {
@@ -27,9 +32,7 @@ export interface HolderOptions {
   /** Records the map's member list with a majority of the voters. Undefined with `requireQuorum: false`. */
   readonly register: ViewRegister | undefined
   readonly backups: number
-  readonly maxBytes: () => number
-  /** The memory beyond which the process would not survive, in bytes. */
-  readonly fatalBytes: () => number
+  readonly maxBytes: number | undefined
   /** Set if this node stores the map on disk. `directory` may be used only after `admission` has resolved. */
   readonly storage: { readonly directory: MapDirectory; readonly admission: Promise<void> } | undefined
   /**
@@ -75,7 +78,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
   constructor(plugin: Context, context: BaseContext, options: HolderOptions) {
     super(plugin, context)
     const { host, node, ownership, hasQuorum } = context
-    const { layer, register, backups, maxBytes, fatalBytes, storage } = options
+    const { layer, register, backups, maxBytes, storage } = options
     this.options = options
     ownership.waitForPeers(() => this.#replication.isMovingKeys)
     this.shards = this.#replication = layer.open(ownership, {
@@ -83,8 +86,8 @@ export class Holder extends BaseRing<ShardedMapEvents> {
       host: node.member(node.name)?.host ?? '',
       backups,
       maxBytes,
-      fatalBytes,
-      favorsUsed: () => this.purpose !== 'cache',
+      budgetBytes: () => HEAP_SHARE * host.maxHeapBytes,
+      isCache: () => this.purpose === 'cache',
       register,
       graceMs: graceOf(plugin.settings.swim),
       silentMs: (instance) => plugin.membership.liveness.silentMs(instance),
@@ -98,7 +101,6 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     })
     this.problems = new MapFindings(context, this.#replication, options)
     this.tombstones = new TombstonePolicy(context, this.#replication, {
-      maxBytes,
       isStopped: () => this.isStopped,
       checkExit: (...member) => this.#checkExit(...member),
     })

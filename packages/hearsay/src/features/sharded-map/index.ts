@@ -29,18 +29,6 @@ export type { OpenShardedMap } from './sharded-map.ts'
 export * from './stores.ts'
 export { CONDITIONS, GENERATION_MARK, MAX_TTL_MS, OPERATIONS, type Operation } from './wire.ts'
 
-/**
- * The fraction of the heap that all maps without `maxBytes` share equally. The rest is left for the application, and
- * for the keys that this node takes over when a member fails.
- */
-const HEAP_SHARE = 1 / 5
-const MAX_DEFAULT_BYTES = 512 * 1024 * 1024
-/**
- * A node rejects replicated entries once a map uses this multiple of `maxBytes` (or of the default `maxBytes`, if that
- * is larger). A map may exceed `maxBytes` somewhat during a failover. Only a buggy or hostile member sends enough to
- * reach this multiple.
- */
-const FATAL_MULTIPLE = 4
 const { weight, tags, requireQuorum, codec, signal } = RING_RULES
 const RULES: Rules<ShardedMapOptions> = {
   codec,
@@ -89,9 +77,6 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
       }
       lifecycleOf(context.node).needsQuorum = () => [...maps.values()].some(({ requiresQuorum }) => requiresQuorum)
       replication.on('member-joined', watchExits)
-      let mapsWithDefault = 0
-      const defaultMaxBytes = (): number =>
-        Math.min(MAX_DEFAULT_BYTES, (HEAP_SHARE * context.host.maxHeapBytes) / Math.max(1, mapsWithDefault))
       const serve: Serve = ({ map, key, trace, needsMerge, batch: bytes }, from, later) => {
         let batch: Batch
         try {
@@ -152,14 +137,12 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
               layer: replication.layer,
               register: settings.requireQuorum ? voting : undefined,
               backups,
-              maxBytes: maxBytes === undefined ? defaultMaxBytes : () => maxBytes,
-              fatalBytes: () => FATAL_MULTIPLE * Math.max(maxBytes ?? 0, defaultMaxBytes()),
+              maxBytes,
               storage: directory && { directory, admission: data.open().then(async () => void (await closing)) },
               merge: (ours, theirs) => mergeSessions(format, ours, theirs),
               onStop() {
                 if (directory !== undefined) closing = Promise.all([closing, directory.close()])
                 maps.delete(name)
-                mapsWithDefault -= Number(maxBytes === undefined)
                 map.onStopped()
               },
             }),
@@ -167,7 +150,6 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
         const map = new OpenShardedMap(context, holder, new MapService(holder, format), connections, options.signal)
         maps.set(name, map)
         watchExits()
-        mapsWithDefault += Number(maxBytes === undefined)
         return map
       }
       return {

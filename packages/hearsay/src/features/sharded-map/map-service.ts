@@ -78,11 +78,11 @@ export class MapService {
       try {
         return this.#countOf(entry, this.#now)
       } catch {
-        return undefined // the application has stored something else in this map
+        return undefined // the map's codec has changed
       }
     })
-    this.#replacements = new RecentCounts(holder.options.maxBytes)
-    this.#unstored = new RecentCounts(() => 8 * holder.options.maxBytes())
+    this.#replacements = new RecentCounts(() => holder.shards.account.maxBytes)
+    this.#unstored = new RecentCounts(() => 8 * holder.shards.account.maxBytes)
   }
 
   get #now(): number {
@@ -291,7 +291,7 @@ export class MapService {
       this.#unstored.set(key, undefined, this.#now)
       if (shard === undefined || entry === undefined) continue
       const stamp = shards.nextStamp(shard)
-      const entries = [[key, new Entry(stamp, entry.value, entry.expiresAt)] as const]
+      const entries = [[key, new Entry(stamp, entry.value, entry.expiresAt, entry.use)] as const]
       shards.write(shard, { ...stamp, entries, result: undefined }, undefined, 'lazy')
     }
   }
@@ -317,7 +317,7 @@ export class MapService {
       if (isEvictable(type)) this.#holder.purpose ??= type === OPERATIONS.save ? 'sessions' : 'cache'
       if (isEvictable(type)) largest = Math.max(largest, (argument as Uint8Array).length)
       else if (type === OPERATIONS.destroy || (this.#shards.mayBeSplit && mayDelete(type)))
-        this.#shards.eviction.limitTombstones(this.#holder.tombstones.max)
+        this.#shards.eviction.limitTombstones(this.#shards.account.maxTombstones)
     }
     const keys = largest < 0 ? [] : crowdedKeys(shard, key, largest, this.#now)
     if (keys.length > 0) this.#shards.remove(shard, keys)
@@ -359,7 +359,7 @@ export class MapService {
       if (kind !== SCANS.clear || live[0] === undefined) continue
       const shard = run(() => shards.open(next))
       if (shard === undefined) return NOTHING
-      if (shards.mayBeSplit) run(() => shards.eviction.limitTombstones(this.#holder.tombstones.max, live.length))
+      if (shards.mayBeSplit) run(() => shards.eviction.limitTombstones(this.#shards.account.maxTombstones, live.length))
       const stamp = shards.nextStamp(shard)
       const change = {
         ...stamp,
@@ -412,9 +412,9 @@ export class MapService {
     if (type === OPERATIONS.increment) {
       const { value = 0, expiresAt = now + ttlMs } = this.#countOf(current, now) ?? {}
       const sum = { value: value + (argument as number), expiresAt, isBlocked: false }
-      return { response: encodeSum(sum, now), entry: this.#entryOf(sum, dot) }
+      return { response: encodeSum(sum, now), entry: this.#entryOf(sum, dot, USES.kept) }
     }
-    if (type === OPERATIONS.renew && operation.isUsed === true && current !== undefined)
+    if (type === OPERATIONS.renew && operation.isUsed === true && current?.isEvictable === true)
       return { response: YES, entry: new Entry(dot, current.value, current.expiresAt, USES.used, now) }
     if (type === OPERATIONS.expire || type === OPERATIONS.renew) {
       const isNeeded =
@@ -469,7 +469,7 @@ export class MapService {
     const response = encodeTotal(true, time, operation.condition === COUNTS.reset ? before : after, now)
     if (after === before) return { response }
     if (after === undefined) return { response, entry: this.#holder.tombstones.create(dot) }
-    return { response, entry: this.#entryOf(after, dot) }
+    return { response, entry: this.#entryOf(after, dot, USES.count) }
   }
 
   #countOf(entry: Entry | undefined, now: number): Count | undefined {
@@ -477,9 +477,9 @@ export class MapService {
     return this.decodeCount(entry.expiresAt, entry.value as Uint8Array)
   }
 
-  #entryOf({ value, expiresAt, isBlocked }: Count, dot: Dot): Entry {
+  #entryOf({ value, expiresAt, isBlocked }: Count, dot: Dot, use: number): Entry {
     if (Number.isFinite(value))
-      return new Entry(dot, encodeValue(this.codec, isBlocked ? { blockedCount: value } : value), expiresAt)
+      return new Entry(dot, encodeValue(this.codec, isBlocked ? { blockedCount: value } : value), expiresAt, use)
     throw badOption(`cannot increment a key of ${this.subject}, because the sum is ${value}`)
   }
 

@@ -1,7 +1,8 @@
 import { HearsayError } from 'hearsay-common'
 import { FULL_ADVICE } from './findings.ts'
 import type { Holder } from './holder.ts'
-import { stalenessOf } from './protocol/eviction.ts'
+import { stalestFirst } from './protocol/eviction.ts'
+import { FULL_POOLS } from './protocol/protocol.ts'
 import type { LocalShard } from './protocol/replicated-shards.ts'
 import { type Entry, MAX_COPIED_BYTES, MAX_SHARD_BYTES, sizeOf, USES, withIndex } from './protocol/shard-copy.ts'
 
@@ -25,11 +26,11 @@ export function checkRoom(
   key: string,
   entry: Entry | undefined,
 ): HearsayError | undefined {
-  const { shards, context, options } = holder
+  const { shards, context } = holder
   const { subject } = context.settings
   const growth = sizeOf(key, entry) - sizeOf(key, shard.get(key))
-  const maxBytes = options.maxBytes()
-  const isEvictable = entry !== undefined && entry.use !== USES.kept
+  const { maxBytes } = shards.account
+  const isEvictable = entry?.isEvictable === true
   if (entry !== undefined && entry.length > MAX_COPIED_BYTES) return tooLarge(entry.length)
   const isBacklogged = isEvictable && growth > 0 && shards.pending.bytes > Math.max(maxBytes, MIN_PENDING_BYTES)
   if (isBacklogged || shard.backups.some(({ backlog }) => backlog > MAX_BACKLOG))
@@ -37,11 +38,16 @@ export function checkRoom(
   if (growth <= 0) return undefined
   if (shard.bytes + growth > MAX_SHARD_BYTES)
     return new HearsayError('ERR_TOO_LARGE', `the keys in one shard of ${subject} may have only 7 MiB together`)
-  const others = isEvictable ? 0 : shards.local.bytes + shards.pending.bytes
-  const isFull = others + withIndex(shard.bytes, growth) > maxBytes
-  const full = isFull ? context.node : isEvictable ? undefined : shard.backups.find((link) => link.isFull)
+  const needed = withIndex(shard.bytes, growth)
+  const pool = entry?.use === USES.count ? 'counts' : 'kept'
+  const isFull = isEvictable ? needed > maxBytes : shards.account.exceeds(pool, shards.pending.bytes + needed)
+  const fullBackup = isEvictable ? undefined : shard.backups.find(({ fullPools }) => fullPools & FULL_POOLS[pool])
+  const full = isFull ? context.node : fullBackup
   if (full === undefined) return undefined
-  return new HearsayError('ERR_STORE_FULL', `${subject} has reached maxBytes on ${full.name}: ${FULL_ADVICE}`)
+  return new HearsayError(
+    'ERR_STORE_FULL',
+    `${subject} has reached its limit on memory on ${full.name}: ${FULL_ADVICE}`,
+  )
 }
 
 /** Returns the keys to evict so that a shard stays within its size limit when `key` gets a value of `length` bytes. */
@@ -49,14 +55,14 @@ export function crowdedKeys(shard: LocalShard, key: string, length: number, now:
   let bytes = shard.bytes + sizeOf(key, { isTombstone: false, length }) - sizeOf(key, shard.get(key))
   if (bytes <= MAX_SHARD_BYTES) return []
   const keys: string[] = []
-  const entries = [...shard.copy.entries].sort(
-    (a, b) => a[1].use - b[1].use || stalenessOf(...b, now) - stalenessOf(...a, now),
-  )
-  for (const [other, entry] of entries) {
-    if (entry.use === USES.kept || other === key || shard.get(other) !== entry) continue
+  const victims = [...shard.copy.entries]
+    .filter(([other, entry]) => entry.isEvictable && other !== key && shard.get(other) === entry)
+    .map(([other, entry]) => ({ key: other, use: entry.use, usedAt: entry.usedAt, size: sizeOf(other, entry) }))
+  const compare = stalestFirst(victims, now)
+  for (const victim of victims.sort((a, b) => a.use - b.use || compare(a, b))) {
     if (bytes <= CROWDED_SHARE * MAX_SHARD_BYTES) break
-    bytes -= sizeOf(other, entry)
-    keys.push(other)
+    bytes -= victim.size
+    keys.push(victim.key)
   }
   return keys
 }

@@ -3,13 +3,8 @@ import type { Replication } from './protocol/replication.ts'
 import { type Dot, Entry } from './protocol/shard-copy.ts'
 import { TOMBSTONE_MS } from './protocol/tombstones.ts'
 
-const MAX_TOMBSTONES = 100_000
-/** A map may keep one tombstone for every this many bytes of `maxBytes`. Tombstones do not use up `maxBytes`. */
-const BYTES_PER_TOMBSTONE = 1024
-
 /** The services that a {@link TombstonePolicy} needs from its holder. */
 export interface TombstoneOwner {
-  maxBytes(): number
   isStopped(): boolean
   /** Calls `onExited` if a failed member is known not to return. */
   checkExit(name: string, instance: number, onExited: () => void): void
@@ -31,13 +26,9 @@ export class TombstonePolicy {
     this.#openedAt = context.host.elapsed()
   }
 
-  get max(): number {
-    return Math.min(MAX_TOMBSTONES, this.#owner.maxBytes() / BYTES_PER_TOMBSTONE)
-  }
-
   /**
    * Returns the tombstone for a deletion, or undefined if the key can simply be removed. A tombstone is needed only if
-   * the other side of a partition may have the key too. The caller keeps them within {@link max}.
+   * the other side of a partition may have the key too. The caller keeps them within `Account.maxTombstones`.
    */
   create(dot: Dot): Entry | undefined {
     const replication = this.#replication

@@ -1,4 +1,5 @@
 import { copyString } from 'hearsay-common'
+import type { Account } from './budget.ts'
 import type { Link } from './link.ts'
 import type { Victim } from './records.ts'
 import { type Entry, sizeOf, USES, withIndex } from './shard-copy.ts'
@@ -7,7 +8,7 @@ import { SHARD_COUNT } from './shards.ts'
 import { TUNING, type Work } from './work.ts'
 
 /**
- * Entries that no client has read yet may always use this share of `maxBytes`, so that a new entry is not evicted
+ * The values that no client has read yet may always use this share of a cache, so that a new value is not evicted
  * before its first read.
  */
 const UNUSED_SHARE = 1 / 5
@@ -18,8 +19,11 @@ const UNUSED_SHARE = 1 / 5
 const NEARLY_FULL = 3 / 4
 /** A search looks at this many entries, and takes the stalest ones until it has a sixteenth of their size. */
 const SAMPLE = { size: 1024, share: 1 / 16 } as const
-/** Entries up to this size count as equally large, so they are evicted by age alone. */
-const SMALL_BYTES = 512
+/**
+ * An entry is **oversized** above `bytes`, or above `medians` times the median size if that is more. For every `step`th
+ * of that threshold beyond it, its idle time counts once more. At twice the threshold, a minute counts as an hour.
+ */
+const OVERSIZED = { bytes: 16_384, medians: 4, step: 64 } as const
 /** One step of {@link Eviction.shrink} frees this share of `maxBytes`. */
 const SHRINK_SHARE = 1 / 500
 /** After this node has asked an entry's owner to evict the entry, it does not choose that entry again for this long. */
@@ -29,18 +33,19 @@ const MAX_READS = 4096
 
 /** What can be evicted. Tombstones have a limit of their own. */
 type Kind = 'unused' | 'used' | 'tombstone'
-type Candidate = Victim & { readonly usedAt: number; readonly size: number; readonly staleness: number }
+type Candidate = Victim & Ranked
+/** What decides the order of eviction. */
+interface Ranked {
+  readonly usedAt: number
+  readonly size: number
+}
 /** Evicts an entry of a shard that this node has. */
 type Evict = (shard: Shard, victim: Victim) => void
 
 /** The services that {@link Eviction} needs from the replication protocol. */
 export interface EvictionOwner {
-  maxBytes(): number
-  /**
-   * Whether the entries that have been read may fill all of `maxBytes`. Unread entries then get extra room above that
-   * limit.
-   */
-  favorsUsed(): boolean
+  readonly account: Account
+  isCache(): boolean
   elapsed(): number
   /** Returns a shard if this node serves it. */
   open(id: number): Shard | undefined
@@ -54,13 +59,12 @@ export interface EvictionOwner {
 }
 
 /**
- * Keeps the sessions or the cached values on one member within its `maxBytes`, by a segmented LRU (Karedla, Love and
+ * Keeps the sessions or the cached values on one member within the limits of its {@link Account}, by a segmented LRU (Karedla, Love and
  * Wherry, "Caching Strategies to Improve Disk System Performance", 1994).
  *
  * Entries that no client has read are evicted first, so a crawler or a flood displaces only unread entries. Within a
- * segment, the order is by {@link stalenessOf}. A member
- * chooses victims among all of its copies, including its backups. The owner of each victim removes it with an ordinary
- * write.
+ * segment, the order is that of {@link stalestFirst}. A member chooses victims among all of its copies, including its
+ * backups. The owner of each victim removes it with an ordinary write.
  */
 export class Eviction {
   /** The number of entries that this node has evicted as their owner. */
@@ -85,8 +89,8 @@ export class Eviction {
    * read.
    */
   get isUrgent(): boolean {
-    const isNearlyFull = this.#table.bytes > NEARLY_FULL * this.#owner.maxBytes()
-    return this.#hasFirstRead || this.#reads.size >= MAX_READS || (this.#reads.size > 0 && isNearlyFull)
+    const { size } = this.#reads
+    return this.#hasFirstRead || size >= MAX_READS || (size > 0 && !this.#owner.account.fits(0, NEARLY_FULL))
   }
 
   onRead(id: number, key: string, isFirst: boolean): void {
@@ -107,20 +111,26 @@ export class Eviction {
    * member soon returns.
    */
   makeRoom(): void {
-    const { bytes, growth } = this.#table
+    const { growth } = this.#table
     this.#table.growth = 0
-    this.#evictTo(bytes - 2 * growth, this.#request)
+    this.onPressure(growth)
+    this.#owner.account.press(growth)
+  }
+
+  /** Makes room for the memory that writes have added to this map, or to another map of the node. */
+  onPressure(growth: number): void {
+    this.#free(2 * growth, this.#request)
   }
 
   /** Evicts a few entries if the map is over its limit. Returns whether it has. */
   shrink(): boolean {
-    return this.#evictTo(this.#table.bytes - SHRINK_SHARE * this.#owner.maxBytes(), this.#request)
+    return this.#free(SHRINK_SHARE * this.#owner.account.maxBytes, this.#request)
   }
 
   /** Evicts entries from this node's copies alone, until those need at most `maxBytes`, or none is left to evict. */
   *shed(maxBytes: number, discard: (shard: Shard, key: string) => void): Work {
     const evict: Evict = (shard, { key, use }) => (discard(shard, key), this.#count(use))
-    while (this.#table.bytes > maxBytes && this.#evictTo(this.#table.bytes - 1, evict)) yield TUNING.stepCost / 256
+    while (this.#table.bytes > maxBytes && this.#free(1, evict)) yield TUNING.stepCost / 256
   }
 
   /** Makes room for one more tombstone. */
@@ -133,26 +143,31 @@ export class Eviction {
     const { shard: id, key, version, use } = victim
     const shard = this.#owner.open(id)
     const entry = shard?.get(key)
-    if (shard === undefined || entry?.version !== version || (entry.use === USES.kept && !entry.isTombstone)) return
+    if (shard === undefined || entry?.version !== version || !(entry.isEvictable || entry.isTombstone)) return
     if (entry.use > use || this.#reads.has(key)) link.send({ type: 'used', shard: id, key })
     else this.#remove(shard, victim)
   }
 
-  /** Evicts down to `targetBytes`, but not below the map's limit. Returns whether it has evicted anything. */
-  #evictTo(targetBytes: number, evict: Evict): boolean {
-    const table = this.#table
-    const maxBytes = this.#owner.maxBytes()
-    let { bytes, unusedBytes } = table
-    const before = bytes
-    while (bytes > Math.max(maxBytes, targetBytes)) {
-      const isUnused = unusedBytes > Math.max(UNUSED_SHARE * maxBytes, table.lastGrowth)
-      if (!isUnused && this.#owner.favorsUsed() && bytes - unusedBytes <= maxBytes) break
-      const freed = this.#evictNext(isUnused ? 'unused' : 'used', evict)
-      if (freed === undefined) break
-      bytes -= freed
-      if (isUnused) unusedBytes -= freed
+  /** Frees up to `wantedBytes`, but only from pools that are over their limit. Returns whether it has evicted anything. */
+  #free(wantedBytes: number, evict: Evict): boolean {
+    const { account } = this.#owner
+    const { evictableBytes, lastGrowth } = this.#table
+    if (evictableBytes === 0 || account.fits()) return false
+    const spareLimit = account.limitOf('spare')
+    const sessionLimit = this.#owner.isCache() ? undefined : account.limitOf('sessions')
+    const bytes = { unused: this.#table.unusedBytes, used: evictableBytes - this.#table.unusedBytes }
+    let freed = 0
+    while (freed < wantedBytes) {
+      const unusedLimit =
+        sessionLimit === undefined ? Math.max(UNUSED_SHARE * spareLimit, spareLimit - bytes.used) : spareLimit
+      const kind = bytes.unused > Math.max(unusedLimit, lastGrowth) ? 'unused' : 'used'
+      if (kind === 'used' && bytes.used <= (sessionLimit ?? spareLimit - bytes.unused)) break
+      const size = this.#evictNext(kind, evict)
+      if (size === undefined) break
+      bytes[kind] -= size
+      freed += size
     }
-    return bytes < before
+    return freed > 0
   }
 
   /** Returns the memory that the eviction will free, or undefined if there is nothing to evict. */
@@ -208,36 +223,29 @@ export class Eviction {
         const { version, use, usedAt, isTombstone } = entry
         const isFree = shard.get(key) === entry && (this.#requestedAt.get(entry) ?? -Infinity) < requestedBefore
         if (isFree && (kind === 'tombstone' ? isTombstone : use === USES[kind]))
-          found.push({
-            shard: shard.id,
-            key,
-            version,
-            use,
-            usedAt,
-            size: weightOf(key, entry),
-            staleness: stalenessOf(key, entry, now),
-          })
+          found.push({ shard: shard.id, key, version, use, usedAt, size: sizeOf(key, entry) })
       }
     }
-    found.sort((a, b) => b.staleness - a.staleness || a.version - b.version)
-    let room = SAMPLE.share * found.reduce((sum, { size }) => sum + size, 0)
-    this.#candidates[kind] = found.filter(({ size }) => (room -= size) + size > 0).reverse()
+    const compare = stalestFirst(found, now)
+    found.sort((a, b) => compare(a, b) || a.version - b.version)
+    let room = SAMPLE.share * found.reduce((sum, { size }) => sum + size + 1, 0)
+    this.#candidates[kind] = found.filter(({ size }) => (room -= size + 1) + size + 1 > 0).reverse()
   }
 }
 
 /**
- * Returns an entry's idle time multiplied by its size, as in Size-Adjusted LRU (Aggarwal, Wolf and Yu, "Caching on the
- * World Wide Web", 1999). A client then displaces no more with a huge session than with a small one.
+ * Returns a comparison that sorts a sample of entries by their idle time, longest first. Size counts only for an
+ * {@link OVERSIZED} entry, so that a client cannot displace many active users with a few huge sessions.
  */
-export function stalenessOf(key: string, entry: Entry, now: number): number {
-  return (now - entry.usedAt + 1) * weightOf(key, entry)
-}
-
-function weightOf(key: string, entry: Entry): number {
-  return Math.max(SMALL_BYTES, sizeOf(key, entry))
+export function stalestFirst(sample: readonly Ranked[], now: number): (a: Ranked, b: Ranked) => number {
+  const median = Float64Array.from(sample, ({ size }) => size).sort()[(sample.length - 1) >> 1] ?? 0
+  const threshold = Math.max(OVERSIZED.bytes, OVERSIZED.medians * median)
+  const stalenessOf = ({ usedAt, size }: Ranked): number =>
+    (now - usedAt + 1) * (1 + OVERSIZED.step * Math.max(0, size / threshold - 1))
+  return (a, b) => stalenessOf(b) - stalenessOf(a)
 }
 
 function mayHave({ copy }: Shard, kind: Kind): boolean {
   if (kind === 'tombstone') return copy.tombstones > 0
-  return kind === 'unused' ? copy.unusedBytes > 0 : copy.bytes > copy.unusedBytes
+  return kind === 'unused' ? copy.unusedBytes > 0 : copy.evictableBytes > copy.unusedBytes
 }

@@ -3,6 +3,8 @@ import type { Protocol } from '../../../core/protocol.ts'
 
 /** The tags of the replication messages. */
 export const REPLICATION_TAGS = { batch: 0 } as const
+/** The pools that a backup cannot make room in by itself, so that the owner must stop filling them. */
+export const FULL_POOLS = { kept: 1, counts: 2 } as const
 /**
  * The kinds of message on a link. A `probe` asks the receiver for a reply. That reply is a `resend` if the receiver has
  * missed earlier batches. A `lazy` batch may be acknowledged late, because its writes have already been answered.
@@ -35,8 +37,8 @@ export interface ReplicationBatch {
   readonly header: BatchHeader
   /** The map's clock, in microseconds. */
   readonly time: number
-  /** Whether the sender has reached its limit on memory. */
-  readonly isFull: boolean
+  /** The sum of the {@link FULL_POOLS} for which the sender has reached its limit on memory. */
+  readonly fullPools: number
   readonly hasDiskFailed: boolean
   /** For how long deletions must leave tombstones. */
   readonly tombstoneMinutes: number
@@ -103,7 +105,7 @@ export const REPLICATION_PROTOCOL: Protocol<ReplicationBatch, ReplicationEvent> 
         committed: UINT,
       }),
       time: UINT,
-      isFull: FLAG,
+      fullPools: UINT,
       hasDiskFailed: FLAG,
       tombstoneMinutes: UINT,
       records: BYTES,

@@ -1,7 +1,7 @@
 import type { Env, PeerId } from '../../../core/env.ts'
 import type { ShardOwnership, ViewRegister } from '../../../core/ports.ts'
+import type { AccountOwner } from './budget.ts'
 import type { Disk } from './disk.ts'
-import type { EvictionOwner } from './eviction.ts'
 import type { History } from './history.ts'
 import type { Link } from './link.ts'
 import type { Primary, PrimaryOwner } from './primary.ts'
@@ -15,10 +15,8 @@ import type { ViewChange } from './view-change.ts'
 export interface ReplicationOwner
   extends Pick<Replica, 'host' | 'backups'>,
     Pick<PrimaryOwner, 'resolve'>,
-    Pick<EvictionOwner, 'maxBytes' | 'favorsUsed'> {
+    AccountOwner {
   readonly instance: number
-  /** The memory beyond which this node accepts nothing from other members, because the process would not survive it. */
-  fatalBytes(): number
   wallClock(): number
   /** Undefined with `requireQuorum: false`. */
   readonly register: ViewRegister | undefined

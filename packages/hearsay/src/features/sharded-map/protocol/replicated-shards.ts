@@ -1,4 +1,5 @@
 import type { Ballot } from '../../../core/ports.ts'
+import type { Account } from './budget.ts'
 import type { Eviction } from './eviction.ts'
 import type { Link, WriteMode } from './link.ts'
 import type { Availability } from './primary.ts'
@@ -10,7 +11,7 @@ import type { View, ViewMember } from './view.ts'
 export interface LocalShard extends Pick<Shard, 'id' | 'bytes' | 'get' | 'keys' | 'hasPending' | 'afterPending'> {
   readonly copy: Readonly<Pick<Shard['copy'], 'entries' | 'size' | 'tombstones' | 'nextExpiry'>>
   /** On the owner: the other members that have a copy. */
-  readonly backups: readonly Readonly<Pick<Link, 'name' | 'isFull' | 'backlog' | 'isClosed'>>[]
+  readonly backups: readonly Readonly<Pick<Link, 'name' | 'fullPools' | 'backlog' | 'isClosed'>>[]
 }
 
 /**
@@ -20,7 +21,7 @@ export interface LocalShard extends Pick<Shard, 'id' | 'bytes' | 'get' | 'keys' 
 export interface ReplicatedShards {
   /** The copies of shards that this node has, as their owner or as a backup. */
   readonly local: Iterable<LocalShard, undefined> &
-    Readonly<Pick<ShardTable, 'bytes' | 'keys' | 'tombstones' | 'forgottenUntil' | 'resultOf'>> & {
+    Readonly<Pick<ShardTable, 'bytes' | 'countBytes' | 'keys' | 'tombstones' | 'forgottenUntil' | 'resultOf'>> & {
       get(id: number): LocalShard | undefined
     }
   /** The number of this node's writes that are not on all holders yet, and the memory that they will add. */
@@ -44,6 +45,7 @@ export interface ReplicatedShards {
   readonly mayBeSplit: boolean
   /** The map's clock, in microseconds. */
   readonly time: number
+  readonly account: Pick<Account, 'maxBytes' | 'maxTombstones' | 'exceeds'>
   readonly eviction: Pick<Eviction, 'counts' | 'limitTombstones'>
   availabilityOf(id: number): Availability
   /** Returns the name of a shard's holder whose disk has failed, unless another host is about to take its keys over. */

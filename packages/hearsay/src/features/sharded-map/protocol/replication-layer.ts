@@ -1,6 +1,7 @@
 import type { Env, PeerId } from '../../../core/env.ts'
 import type { Layer } from '../../../core/layer.ts'
 import type { ShardOwnership } from '../../../core/ports.ts'
+import type { Account } from './budget.ts'
 import type { ReplicationBatch, ReplicationEvent } from './protocol.ts'
 import type { ReplicationOwner } from './replica-context.ts'
 import { Replication } from './replication.ts'
@@ -10,6 +11,7 @@ export class ReplicationLayer implements Layer<ReplicationBatch> {
   readonly eventTypes: readonly string[] = []
   readonly #env: Env<ReplicationBatch, ReplicationEvent>
   readonly #byRing = new Map<string, Replication>()
+  readonly #accounts = new Set<Account>()
   #lastId = 0
 
   constructor(env: Env<ReplicationBatch, ReplicationEvent>) {
@@ -17,7 +19,7 @@ export class ReplicationLayer implements Layer<ReplicationBatch> {
   }
 
   open(ownership: ShardOwnership, owner: ReplicationOwner): Replication {
-    const replication = new Replication(this.#env, ownership, owner, () => ++this.#lastId)
+    const replication = new Replication(this.#env, ownership, owner, this.#accounts, () => ++this.#lastId)
     this.#byRing.set(ownership.ring, replication)
     return replication
   }

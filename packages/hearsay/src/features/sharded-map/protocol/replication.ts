@@ -4,6 +4,7 @@ import { invariant } from '../../../core/invariant.ts'
 import { isSameMachine } from '../../../core/machine.ts'
 import type { Placement } from '../../../core/placement.ts'
 import type { Ballot, ShardOwnership } from '../../../core/ports.ts'
+import { Account } from './budget.ts'
 import { type Directory, Disk, type StoredCopy } from './disk.ts'
 import { DiskFailover } from './disk-failover.ts'
 import { Eviction } from './eviction.ts'
@@ -13,6 +14,7 @@ import { type Availability, Primary } from './primary.ts'
 import {
   BATCH_KINDS,
   type BatchHeader,
+  FULL_POOLS,
   REPLICATION_TAGS,
   type ReplicationBatch,
   type ReplicationEvent,
@@ -22,7 +24,7 @@ import { Recovery } from './recovery.ts'
 import type { PlainEvent, ReplicaContext, ReplicationOwner } from './replica-context.ts'
 import { ReplicaStatus } from './replica-status.ts'
 import type { ReplicatedShards } from './replicated-shards.ts'
-import { type Change, type Entry, isNewer, MAX_TIME_US, type ShardCopy, type Stamp, USES } from './shard-copy.ts'
+import { type Change, type Entry, isNewer, MAX_TIME_US, type ShardCopy, type Stamp } from './shard-copy.ts'
 import { type OnCommit, type Shard, ShardTable } from './shard-table.ts'
 import { removeExpired } from './sweep.ts'
 import { Tombstones } from './tombstones.ts'
@@ -45,10 +47,11 @@ const READS_MS = 5000
  * reboot. It then shrinks in steps.
  */
 const SHRINK = { graceMs: 300_000, stepMs: 100 } as const
-/** The shares of `fatalBytes` at which a member starts and stops to evict in the middle of a handover or a load. */
-const SHED = { from: 3 / 4, to: 1 / 2 } as const
-/** The approximate memory of a tombstone, in bytes. */
-const TOMBSTONE_BYTES = 256
+/**
+ * Multiples of the memory budget. In the middle of a handover or a load, a member starts to evict at `shedFrom`, and
+ * stops at `shedTo`. Beyond `fatal`, it accepts no entries from other members, because the process would not survive.
+ */
+const CEILINGS = { shedTo: 2, shedFrom: 3, fatal: 4 } as const
 /** A member that has kept this node waiting for this many ticks may be unreachable. */
 const STALLED_TICKS = 25
 /** Another member's clock is ignored if it is more than this far ahead of this node's: a year, in microseconds. */
@@ -61,6 +64,7 @@ const MAX_SKEW_US = 365 * 86_400e6
 export class Replication implements ReplicatedShards, ReplicaContext {
   readonly local: ShardTable
   readonly primary: Primary
+  readonly account: Account
   readonly eviction: Eviction
   readonly failover: DiskFailover
   readonly timerKey: number
@@ -91,15 +95,19 @@ export class Replication implements ReplicatedShards, ReplicaContext {
   /** The memory that was left after the last shedding. It is high if the entries cannot be evicted. */
   #bytesAfterShed = 0
   #mustShed = false
-  #isFull = false
+  #fullPools = 0
   #hadDiskFailed = false
   #isFlushDue = false
 
-  /** @param nextId - Returns a number that is higher than any that it has returned on this node. */
+  /**
+   * @param accounts - Those of the node's open maps.
+   * @param nextId - Returns a number that is higher than any that it has returned on this node.
+   */
   constructor(
     env: Env<ReplicationBatch, ReplicationEvent>,
     ownership: ShardOwnership,
     owner: ReplicationOwner,
+    accounts: Set<Account>,
     nextId: () => number,
   ) {
     const random = (): number => env.random()
@@ -132,9 +140,10 @@ export class Replication implements ReplicatedShards, ReplicaContext {
       resolve: (...conflict) => owner.resolve(...conflict),
       onProgress: () => this.emit('progress'),
     })
+    this.account = new Account(accounts, this.local, owner, (growth) => this.eviction.onPressure(growth))
     this.eviction = new Eviction(this.local, {
-      maxBytes: () => owner.maxBytes(),
-      favorsUsed: () => owner.favorsUsed(),
+      account: this.account,
+      isCache: () => owner.isCache(),
       elapsed,
       open: (id) => this.open(id),
       remove: (shard, keys) => this.remove(shard, keys),
@@ -298,7 +307,7 @@ export class Replication implements ReplicatedShards, ReplicaContext {
   }
 
   onRead(id: number, key: string): void {
-    if ((this.local.get(id)?.get(key)?.use ?? USES.kept) === USES.kept) return
+    if (this.local.get(id)?.get(key)?.isEvictable !== true) return
     const isFirst = this.#markUsed({ type: 'used', shard: id, key })
     if (this.isAlone) return
     this.eviction.onRead(id, key, isFirst)
@@ -486,7 +495,7 @@ export class Replication implements ReplicatedShards, ReplicaContext {
   }
 
   onBatch(peer: PeerId, batch: ReplicationBatch): void {
-    const { header, records: bytes, time, isFull, hasDiskFailed, tombstoneMinutes } = batch
+    const { header, records: bytes, time, fullPools, hasDiskFailed, tombstoneMinutes } = batch
     let link = this.links.get(peer)
     if (link === undefined || header.from < link.remoteId) return
     if (link.remoteId === 0 && header.to !== 0 && header.to !== link.id) return link.notify()
@@ -503,15 +512,12 @@ export class Replication implements ReplicatedShards, ReplicaContext {
       if (!(error instanceof DecodeError)) throw error
       return this.emit('rejected')
     }
-    const fatalBytes = this.owner.fatalBytes()
-    const usedBytes = this.local.bytes + TOMBSTONE_BYTES * this.local.tombstones
-    const isOverfull = usedBytes - Math.min(this.viewChanger.spareBytes, fatalBytes / 4) > fatalBytes
-    if (isNext) link.isBlocked = isOverfull && records.some(addsEntries)
+    if (isNext) link.isBlocked = this.#isOverfull && records.some(addsEntries)
     if (isNext && link.isBlocked) return this.emit('overfull')
     this.adoptTime(time)
     this.tombstones.adopt(tombstoneMinutes)
     link.remoteId = header.from
-    link.isFull = isFull
+    link.fullPools = fullPools
     link.hasDiskFailed = hasDiskFailed
     link.onHeader(header)
     if (header.kind !== BATCH_KINDS.lazy || link.backlog > 0 || this.change.phase !== 'settled') this.wake()
@@ -546,7 +552,7 @@ export class Replication implements ReplicatedShards, ReplicaContext {
       if (advance(work, () => work === viewChanger.work) || work !== viewChanger.work) this.#setTimer(TIMERS.step, 0)
     if (this.local.growth > 0) this.eviction.makeRoom()
     this.disk?.flush()
-    const wasFull = this.#isFull
+    const fullPools = this.#fullPools
     const hadDiskFailed = this.#hadDiskFailed
     this.#hadDiskFailed = this.hasDiskFailed
     // The owners that are waiting for this node's disk must learn in a new view change that they need not.
@@ -554,9 +560,10 @@ export class Replication implements ReplicatedShards, ReplicaContext {
       this.viewChanger.restart()
     let isActive = this.change.phase !== 'settled' || this.awaited.length > 0
     isActive ||= this.failover.isActive || this.failover.isHung || this.disk?.isWriting === true
-    this.#isFull = this.local.bytes >= this.owner.maxBytes()
+    this.#fullPools =
+      (this.account.exceeds('kept') ? FULL_POOLS.kept : 0) | (this.account.exceeds('counts') ? FULL_POOLS.counts : 0)
     for (const link of this.links.values()) {
-      if (wasFull !== this.#isFull || hadDiskFailed !== this.#hadDiskFailed) link.notify()
+      if (fullPools !== this.#fullPools || hadDiskFailed !== this.#hadDiskFailed) link.notify()
       link.flush()
       isActive ||= link.isActive
     }
@@ -572,6 +579,7 @@ export class Replication implements ReplicatedShards, ReplicaContext {
       link.close()
     }
     this.isClosed = true
+    this.account.close()
     this.links.clear()
     this.#resign()
     this.disk?.close()
@@ -599,7 +607,7 @@ export class Replication implements ReplicatedShards, ReplicaContext {
   #onSettled(): void {
     this.#bytesAfterShed = 0
     this.#clearTimer(TIMERS.shrink)
-    if (this.local.bytes > this.owner.maxBytes()) this.#setTimer(TIMERS.shrink, SHRINK.graceMs)
+    if (!this.account.fits()) this.#setTimer(TIMERS.shrink, SHRINK.graceMs)
   }
 
   /** Evicts a little, unless the evictions could not commit. The next view change then tries again. */
@@ -611,9 +619,17 @@ export class Replication implements ReplicatedShards, ReplicaContext {
 
   /** Whether this node must evict at once. */
   get #isNearlyFatal(): boolean {
-    const fatalBytes = this.owner.fatalBytes()
-    const limit = Math.max(SHED.from * fatalBytes, this.#bytesAfterShed + fatalBytes / 8)
-    return this.local.bytes > limit
+    if (this.account.fits()) return false
+    const ceiling = this.account.ceiling(CEILINGS.shedFrom)
+    return this.local.bytes > Math.max(ceiling, this.#bytesAfterShed + ceiling / 6)
+  }
+
+  /** Whether this node must refuse further entries. Copies that it is about to drop do not count, within a bound. */
+  get #isOverfull(): boolean {
+    const { account } = this
+    if (account.fits(account.totalBytes - this.local.bytes)) return false
+    const ceiling = account.ceiling(CEILINGS.fatal)
+    return account.totalBytes - Math.min(this.viewChanger.spareBytes, ceiling / 4) > ceiling
   }
 
   /** Interrupts a handover that does not fit. The next view change first makes room, and then continues it. */
@@ -625,7 +641,7 @@ export class Replication implements ReplicatedShards, ReplicaContext {
   /** Evicts without asking the other holders, whose replies may be queued behind the copies that do not fit. */
   *#shed(): Work {
     if (!(this.#mustShed ||= this.#isNearlyFatal)) return
-    yield* this.eviction.shed(SHED.to * this.owner.fatalBytes(), (shard, key) => this.primary.discard(shard, key))
+    yield* this.eviction.shed(this.account.ceiling(CEILINGS.shedTo), (shard, key) => this.primary.discard(shard, key))
     this.#bytesAfterShed = this.local.bytes
     this.#mustShed = false
   }
@@ -701,8 +717,17 @@ export class Replication implements ReplicatedShards, ReplicaContext {
     const { ring } = this.ownership
     const tombstoneMinutes = this.tombstones.minutesLeft
     const { time, hasDiskFailed } = this
-    const isFull = this.#isFull
-    const batch = { tag: REPLICATION_TAGS.batch, ring, header, time, isFull, hasDiskFailed, tombstoneMinutes, records }
+    const fullPools = this.#fullPools
+    const batch = {
+      tag: REPLICATION_TAGS.batch,
+      ring,
+      header,
+      time,
+      fullPools,
+      hasDiskFailed,
+      tombstoneMinutes,
+      records,
+    }
     this.env.send(to, batch, 'connection')
   }
 

@@ -34,9 +34,11 @@ const MAX_RECEIVED = { entries: 131_072, writers: 1024, results: 16_384 } as con
 
 /**
  * The eviction classes of entries. A full map never evicts a `kept` entry. A session or a cached value can be evicted:
- * it is `unused` until a client has read it, and then `used`.
+ * it is `unused` until a client has read it, and then `used`. A limiter's `count` is evicted only for another count.
  */
-export const USES = { kept: 0, unused: 1, used: 2 } as const
+export const USES = { kept: 0, unused: 1, used: 2, count: 3 } as const
+/** Layout 2 on disk has no class for counts. A count is written as an `unused` entry with this idle time, 139 years. */
+const COUNT_IDLE_MS = 2 ** 42 - 1
 
 /**
  * The current time, and the highest version and view number that decoding accepts. These limits rise over time. With
@@ -106,6 +108,11 @@ export class Entry implements Dot {
     return this.#value === undefined || this.#value === null
   }
 
+  /** Whether this is a session or a cached value. */
+  get isEvictable(): boolean {
+    return this.use === USES.unused || this.use === USES.used
+  }
+
   /** Whether this is a tombstone that wins against any write on the other side of a partition, as a logout must. */
   get isFinal(): boolean {
     return this.#value === null
@@ -171,8 +178,10 @@ export class ShardCopy implements Stamp {
   view = 0
   /** The approximate memory of the entries, in bytes. */
   bytes = 0
-  /** The part of that memory which is in `unused` entries. */
+  /** The parts of that memory which are in evictable entries, in those that are `unused`, and in counts. */
+  evictableBytes = 0
   unusedBytes = 0
+  countBytes = 0
   /** The number of entries that have a value. */
   size = 0
   /** No entry expires earlier than this. */
@@ -332,20 +341,26 @@ export class ShardCopy implements Stamp {
    * a logout.
    */
   #hasRemoved(entry: Entry): boolean {
-    if (entry.use === USES.kept || this.#indexOf(entry.writer) >= 0) return this.covers(entry)
+    if (!entry.isEvictable || this.#indexOf(entry.writer) >= 0) return this.covers(entry)
     return entry.version >= this.#firstVersion && entry.version <= this.#forgottenVersion
   }
 
   #set(key: string, entry: Entry | undefined): void {
     const old = this.get(key)
     this.size += Number(entry?.isTombstone === false) - Number(old?.isTombstone === false)
-    this.bytes += sizeOf(key, entry) - sizeOf(key, old)
-    if (entry?.use === USES.unused) this.unusedBytes += sizeOf(key, entry)
-    if (old?.use === USES.unused) this.unusedBytes -= sizeOf(key, old)
+    if (old !== undefined) this.#count(old, -sizeOf(key, old))
     if (entry !== undefined) {
+      this.#count(entry, sizeOf(key, entry))
       ;(this.#entries ??= new Map()).set(key, entry)
       this.nextExpiry = Math.min(this.nextExpiry, entry.expiresAt)
     } else if (this.#entries?.delete(key) === true && this.#entries.size === 0) this.#entries = undefined
+  }
+
+  #count(entry: Entry, bytes: number): void {
+    this.bytes += bytes
+    if (entry.isEvictable) this.evictableBytes += bytes
+    if (entry.use === USES.unused) this.unusedBytes += bytes
+    if (entry.use === USES.count) this.countBytes += bytes
   }
 
   *#dots(): Generator<Dot> {
@@ -452,7 +467,7 @@ export function readChange(from: ByteReader, clock: Clock): Change {
  *    plus 3.
  * 2. The TTL plus 1, or 0 if the entry never expires.
  * 3. The entry's `use`.
- * 4. The time since the entry was last used, unless its `use` is `kept`.
+ * 4. The time since the entry was last used, unless its `use` is `kept`. See {@link COUNT_IDLE_MS}.
  * 5. The value.
  */
 function writeValue(into: ByteWriter, entry: Entry | undefined, now: number): void {
@@ -460,8 +475,9 @@ function writeValue(into: ByteWriter, entry: Entry | undefined, now: number): vo
   into.integer(entry.isTombstone ? 1 + Number(entry.isFinal) : 3 + entry.length)
   const ttlMs = entry.expiresAt - now
   into.integer(ttlMs < MAX_TTL_MS ? 1 + Math.max(0, Math.ceil(ttlMs)) : 0)
-  into.integer(entry.use)
-  if (entry.use !== USES.kept) into.integer(Math.max(0, Math.floor(now - entry.usedAt)))
+  into.integer(entry.use === USES.count ? USES.unused : entry.use)
+  if (entry.use === USES.count) into.integer(COUNT_IDLE_MS)
+  else if (entry.isEvictable) into.integer(Math.max(0, Math.floor(now - entry.usedAt)))
   entry.writeValue(into)
 }
 
@@ -469,8 +485,10 @@ function readValue(from: ByteReader, dot: Dot, now: number): Entry | undefined {
   const kind = from.integer('the length of a value', 0, MAX_COPIED_BYTES + 3)
   if (kind === 0) return undefined
   const ttl = from.integer('a TTL')
-  const use = from.integer('a use', 0, kind > 2 ? USES.used : USES.kept)
-  const usedAt = use === USES.kept ? 0 : now - from.integer('an idle time')
+  const written = from.integer('a use', 0, kind > 2 ? USES.used : USES.kept)
+  const idleMs = written === USES.kept ? 0 : from.integer('an idle time')
+  const use = idleMs >= COUNT_IDLE_MS ? USES.count : written
+  const usedAt = use === USES.kept || use === USES.count ? 0 : now - idleMs
   const value = kind > 2 ? from.raw('a value', kind - 3) : kind === 2 ? null : undefined
   return new Entry(dot, value, ttl === 0 ? Number.POSITIVE_INFINITY : now + ttl - 1, use, usedAt)
 }

@@ -155,9 +155,11 @@ interface Slot {
 export class ShardTable {
   /** The approximate memory of all entries and their shards, in bytes. */
   bytes = 0
-  /** The part of `bytes` that evicting all `unused` entries would free. */
+  /** The parts of `bytes` that removing all evictable entries, all `unused` ones, or all counts would free. */
+  evictableBytes = 0
   unusedBytes = 0
-  /** The memory that writes of evictable entries have added since eviction last ran. */
+  countBytes = 0
+  /** The memory that writes have added since eviction last ran. */
   growth = 0
   /** The memory that the latest write of an evictable entry has added. */
   lastGrowth = 0
@@ -218,15 +220,16 @@ export class ShardTable {
     this.#count(shard, -1)
     copy.apply(isCurrent ? change : { ...change, result: undefined })
     this.#count(shard, 1)
-    if ((change.entries[0]?.[1]?.use ?? USES.kept) !== USES.kept)
-      this.growth += this.lastGrowth = Math.max(0, this.bytes - bytes)
+    const growth = Math.max(0, this.bytes - bytes)
+    this.growth += growth
+    if (change.entries[0]?.[1]?.isEvictable === true) this.lastGrowth = growth
     if (change.result !== undefined || copy.nextExpiry < Number.POSITIVE_INFINITY) this.#onExpiring()
   }
 
   /** Records a read of a key. Returns whether it is the first. */
   markUsed(shard: Shard, key: string): boolean {
     const latest = shard.get(key)
-    if (latest === undefined || latest.use === USES.kept) return false
+    if (latest?.isEvictable !== true) return false
     const isFirst = latest.use === USES.unused
     const committed = shard.copy.get(key)
     if (committed?.use === USES.unused) {
@@ -294,7 +297,7 @@ export class ShardTable {
     let keys = 0
     for (const { copy } of this.#shards.values()) {
       bytes += copy.size > 0 ? INDEX_BYTES : 0
-      unusedBytes += unusedBytesOf(copy) - copy.unusedBytes
+      unusedBytes += partOf(copy, copy.unusedBytes) - copy.unusedBytes
       for (const [key, entry] of copy.entries) {
         bytes += sizeOf(key, entry)
         unusedBytes += entry.use === USES.unused ? sizeOf(key, entry) : 0
@@ -310,7 +313,9 @@ export class ShardTable {
   #count(shard: Shard, sign: 1 | -1): void {
     invariant(this.#shards.get(shard.id) === shard, 'a copy that was dropped never changes')
     this.bytes += sign * withIndex(0, shard.copy.bytes)
-    this.unusedBytes += sign * unusedBytesOf(shard.copy)
+    this.evictableBytes += sign * partOf(shard.copy, shard.copy.evictableBytes)
+    this.unusedBytes += sign * partOf(shard.copy, shard.copy.unusedBytes)
+    this.countBytes += sign * partOf(shard.copy, shard.copy.countBytes)
     this.keys += sign * shard.copy.size
     this.tombstones += sign * shard.copy.tombstones
     invariant(this.bytes >= 0 && this.keys >= 0, 'the totals of the copies are never negative')
@@ -347,6 +352,7 @@ export class ShardTable {
   }
 }
 
-function unusedBytesOf({ bytes, unusedBytes }: ShardCopy): number {
-  return unusedBytes === bytes ? withIndex(0, bytes) : unusedBytes
+/** Returns the memory that removing some of a copy's entries would free. Removing all of them also frees the index. */
+function partOf({ bytes }: ShardCopy, entryBytes: number): number {
+  return entryBytes === bytes ? withIndex(0, bytes) : entryBytes
 }
