@@ -16,13 +16,11 @@ import { RateLimiterHearsay } from 'hearsay/rate-limiter-flexible'
 const [name = '', ...join] = process.argv.slice(2)
 const node = await createNode({ bind: '127.0.0.1:0', join, plugins: [shardedMap()] })
 const map = node.shardedMap('limits')
-/** A busy test machine must not make a process count by itself. */
-const timeoutMs = 30_000
 
 const SERVERS: Readonly<Record<string, () => Promise<Server>>> = {
   async '@fastify/rate-limit'() {
     const app = fastify()
-    await app.register(rateLimit, { store: createStore(map, { timeoutMs }), max: 5, timeWindow: 60_000 })
+    await app.register(rateLimit, { store: createStore(map), max: 5, timeWindow: 60_000 })
     await app.get('/', () => 'ok').listen({ port: 0, host: '127.0.0.1' })
     return app.server
   },
@@ -37,13 +35,13 @@ const SERVERS: Readonly<Record<string, () => Promise<Server>>> = {
     }
     Get()(Pages.prototype, 'index', Object.getOwnPropertyDescriptor(Pages.prototype, 'index') as PropertyDescriptor)
     Controller()(Pages)
-    const storage = new ThrottlerStore(map, { timeoutMs })
+    const storage = new ThrottlerStore(map)
     const imports = [ThrottlerModule.forRoot({ storage, throttlers: [{ ttl: 60_000, limit: 5 }] })]
     Module({ imports, controllers: [Pages], providers: [{ provide: APP_GUARD, useClass: ThrottlerGuard }] })(App)
     return (await (await NestFactory.create(App, { logger: false })).listen(0, '127.0.0.1')) as Server
   },
   async 'rate-limiter-flexible'() {
-    const limiter = new RateLimiterHearsay({ storeClient: map, points: 5, duration: 60, timeoutMs })
+    const limiter = new RateLimiterHearsay({ storeClient: map, points: 5, duration: 60 })
     const server = createServer((_, response) => {
       limiter.consume('client').then(
         () => response.end('ok'),

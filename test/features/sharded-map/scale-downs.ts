@@ -61,7 +61,7 @@ export async function runScaleDown(seed: number): Promise<[RunOutcome, operation
     const map = node.shardedMap('m')
     node.on('warning', ({ code, message }) => /INTERNAL|KEYS_LOST/.test(code) && problems.push(message))
     if (isCache) {
-      const store = new KeyvStore(map)
+      const store = new KeyvStore(map, { evict: true })
       return { node, map, set: store.set.bind(store), get: store.get.bind(store), delete: store.delete.bind(store) }
     }
     const store = new SessionStore(map)

@@ -119,14 +119,14 @@ export async function runScenario(backend: 'hearsay' | 'redis', rounds: number):
       answers = [...answers.filter((answer) => answer.count < count), { sentAt, at: performance.now(), count }]
     }
   }
-  /** With the default timeout, a server may count by itself for a moment. The total must be exact all the same. */
+  /** A deploy forgets no count, so each request must get the next number. */
   const deploy = async (client: string, replaceServers: () => Promise<void>): Promise<void> => {
     let sent = 0
     const count = async (): Promise<void> => {
       for (; ; await sleep(10)) {
         if (!isDeploying) return
         const shown = await get(`/usual?client=${client}`)
-        if (Number(shown) > ++sent + 1) seen.problems.push(`${sent} requests were counted as ${String(shown)}`)
+        if (shown !== ++sent) seen.problems.push(`${sent} requests were counted as ${String(shown)}`)
       }
     }
     isDeploying = true
@@ -157,9 +157,7 @@ export async function runScenario(backend: 'hearsay' | 'redis', rounds: number):
   }
   const attack = async (): Promise<void> => {
     const passed = (await inParallel(100, FLOOD, () => get('/limited?client=flood'))).filter((one) => one !== 'limited')
-    // A server that a busy machine has made slow leaves each of the others its own limit.
-    if (passed.length < 100 || passed.length > 300)
-      seen.problems.push(`${passed.length} requests passed a limit of 100`)
+    if (passed.length !== 100) seen.problems.push(`${passed.length} requests passed a limit of 100`)
     await inParallel(100, 300, () => stayLoggedIn(0))
     await get('/block')
   }

@@ -33,7 +33,7 @@ function limiter(store: Store, limit = 1e9): express.RequestHandler {
 const showCount: express.RequestHandler = (request, response) =>
   void response.json(Reflect.get(request, 'rateLimit').used)
 const usual = limits('usual')
-app.get('/count', limiter(limits('patient', 60_000)), showCount)
+app.get('/count', limiter(limits('counted')), showCount)
 app.get('/usual', limiter(usual), showCount)
 app.get(
   '/total',
@@ -63,7 +63,7 @@ process.send?.({ port: (server.address() as AddressInfo).port, address: seed } s
 
 interface Stores {
   readonly sessions: session.Store
-  readonly limits: (prefix: string, timeoutMs?: number) => Store
+  readonly limits: (prefix: string) => Store
   readonly seed: string
 }
 
@@ -75,7 +75,7 @@ async function useHearsay(): Promise<Stores> {
   await Promise.all(maps.map((map) => map.ready()))
   return {
     sessions: new SessionStore(maps[0]),
-    limits: (prefix, timeoutMs) => new RateLimitStore(maps[1], { prefix, timeoutMs }),
+    limits: (prefix) => new RateLimitStore(maps[1], { prefix }),
     seed: node.address,
   }
 }

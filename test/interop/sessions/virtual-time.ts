@@ -31,6 +31,7 @@ interface Client {
  * Does what the guide's application does, on three servers: through a rolling deploy, a server that blocks for 3 s while
  * two clients are hostile, and a crash of each server.
  * @returns `slowestMs` is for the requests that leave their session unchanged on the servers that are not blocked.
+ *   It leaves out the limiter, which waits for a blocked owner.
  */
 export async function runInVirtualTime(seed: number): Promise<{ slowestMs: number; problems: Set<string> }> {
   const net = virtualNetwork({ seed, latency: 0.5, trace: 'off', checkInvariants: seed % 3 === 0 })
@@ -59,8 +60,8 @@ export async function runInVirtualTime(seed: number): Promise<{ slowestMs: numbe
       .catch(() => {})
   }
   const visit = async ({ limits, sessions }: Server, id: string, isChange: boolean): Promise<void> => {
-    const startedAt = net.now
     await limits.increment(id)
+    const startedAt = net.now
     const data = await sessions.get(id)
     if (data === null) return void problems.add(`${phase}: ${id} was logged out`)
     const session = sessions.createSession({ sessionID: id } as never, data).touch()
@@ -77,8 +78,8 @@ export async function runInVirtualTime(seed: number): Promise<{ slowestMs: numbe
     const { totalHits } = await limits.increment(client.key)
     client.isBusy = false
     const expected = client.answeredAt.push(net.now)
-    if (phase === 'deploy' && totalHits !== expected)
-      problems.add(`deploy: request ${expected} got the count ${totalHits}`)
+    if (phase !== 'crash' && totalHits !== expected)
+      problems.add(`${phase}: request ${expected} got the count ${totalHits}`)
   }
   let isCounting = true
   /** Lets the counts come to rest, and checks that only those of the last moments before a crash are missing. */

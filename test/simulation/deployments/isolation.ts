@@ -10,7 +10,10 @@ import { statsOf } from '../../features/sharded-map/scale-downs.ts'
 import type { RunOutcome } from '../../support/seed.ts'
 import { pick, randomStream, SECOND } from '../whole-node/plan.ts'
 
-/** How long the slowest request on a healthy server may take, by sickness. No such request may fail. */
+/**
+ * How long the slowest request on a healthy server may take, by sickness. No such request may fail. A request waits
+ * for the owner of its count, as it does for the holders of a session that it changes.
+ */
 export const BOUNDS_MS = {
   'crash loop': 3000,
   'crash loop on the same host': 3000,
@@ -71,7 +74,7 @@ export async function runSickness(seed: number): Promise<Outcome> {
     const node = await net.createNode({ ...options, plugins: [storage] })
     const maps = [node.shardedMap('sessions'), node.shardedMap('limits')] as const
     const limits = new RateLimitStore(maps[1])
-    limits.init({ windowMs: 60 * SECOND })
+    limits.init({ windowMs: 3600 * SECOND })
     node.on('warning', ({ code, message }) => /INTERNAL|INVARIANT|KEYS_LOST/.test(code) && problems.push(message))
     return { node, maps, sessions: new SessionStore(maps[0]), limits }
   }
@@ -93,10 +96,18 @@ export async function runSickness(seed: number): Promise<Outcome> {
   await net.settle(Promise.all(Array.from({ length: count }, (_, i) => login(pick(all, random), `old-${i}`))))
 
   const outcome = { requests: 0, failed: 0, slowestMs: 0 }
+  /** Only a crash may forget counts, so that two requests of a client get the same one. */
+  const mayForget = sickness.startsWith('crash loop') || sickness === 'out of memory'
+  const counts = new Set<string>()
+  const limit = async ({ limits }: Worker, client: string): Promise<void> => {
+    const answer = `${client} got the count ${(await limits.increment(client)).totalHits}`
+    if (counts.has(answer) && !mayForget) problems.push(`${answer} twice`)
+    counts.add(answer)
+  }
   const serve = async (worker: Worker): Promise<unknown> => {
+    await limit(worker, `client-${randomInt(random, 50)}`)
     const id = `old-${randomInt(random, count)}`
     const isLive = expected.get(id)
-    await worker.limits.increment(`client-${randomInt(random, 50)}`)
     if (isLive === undefined || randomInt(random, 2) === 0) return login(worker, `new-${randomInt(random, 1e9)}`)
     if (!expected.delete(id)) return undefined
     const isLogout = randomInt(random, 4) === 0

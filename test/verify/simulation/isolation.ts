@@ -6,7 +6,8 @@ import { seedCheck } from '../seed-check.ts'
 /** Makes one server sick in nine ways, in virtual time, and watches the requests of the others. */
 export const check: Check = seedCheck({
   name: 'isolation',
-  title: 'beside a sick server, no request of a healthy server fails or waits long, and no session is lost',
+  title:
+    'beside a sick server, no request of a healthy server fails or waits long, no session is lost, and limits stay exact',
   seeds: { small: 9, full: 63 },
   runSeed: runSickness,
   worker: 'test/simulation/deployments/isolation-worker.js',

@@ -350,7 +350,7 @@ describe('a full cache', () => {
   // regression: full-cache-evicts-fresh-entries
   it.each([1, 3])('keeps the newest entries and the hot ones, on %i members', async (size) => {
     const { net, members } = await start(size, { maxBytes: (size === 1 ? 1 : 2 / 3) * 2000 * 10_800 })
-    const cache = new KeyvStore(members[0].map)
+    const cache = new KeyvStore(members[0].map, { evict: true })
     const page = 'x'.repeat(10_000)
     const countKept = async (count: number, prefix: string): Promise<number> =>
       (await net.settle(Promise.all(range(count).map((i) => cache.get(`${prefix}-${i}`))))).filter(Boolean).length
@@ -368,7 +368,7 @@ describe('a full cache', () => {
 
   it('keeps a new value that is larger than the share of the unread ones', async () => {
     const { net, members } = await start(1, { maxBytes: 3 * MAX_BYTES })
-    const cache = new KeyvStore(members[0].map)
+    const cache = new KeyvStore(members[0].map, { evict: true })
     for (const i of range(6))
       expect(await net.settle(cache.set(`${i}`, 'x'.repeat(MAX_BYTES)).then(() => cache.get(`${i}`)))).toBeTruthy()
   })
@@ -378,7 +378,7 @@ describe('a full cache', () => {
     const cluster = await start(0)
     const { net, add } = cluster
     const { node, map } = await add({ maxBytes: MAX_BYTES }, { dataDir: '/data' })
-    const cache = new KeyvStore(map)
+    const cache = new KeyvStore(map, { evict: true })
     const chosen: string[] = []
     for (let i = 0; chosen.length < 4000; i++) if (shardOf(`::${i}`) === 0) chosen.push(`${i}`)
     await net.settle(Promise.all(range(6000).map((i) => cache.set(`page-${i}`, 'nothing found'))))

@@ -74,11 +74,12 @@ it("keeps a client of Nest's throttler blocked when its limit changes", async ()
   expect(blocks).toEqual([0, 0, 0, 60, 60])
 })
 
-describe('rate-limiter-flexible beside a slow server', () => {
+describe('rate-limiter-flexible with timeoutMs, beside a slow server', () => {
   async function open(duration = 10) {
     const cluster = await start(3)
     const limiters = cluster.members.map(
-      ({ map }) => new RateLimiterHearsay({ storeClient: map, points: 3, duration, blockDuration: 600 }),
+      ({ map }) =>
+        new RateLimiterHearsay({ storeClient: map, points: 3, duration, blockDuration: 600, timeoutMs: 150 }),
     )
     return { ...cluster, a: limiters[1] as RateLimiterHearsay, b: limiters[2] as RateLimiterHearsay }
   }
@@ -136,7 +137,7 @@ describe('rate-limiter-flexible beside a slow server', () => {
 
   it('confirms a ban only when it survives the crash of its process', async () => {
     const { net, members, all, a, b } = await open()
-    net.block(members[0].node, 1000)
+    net.block(members[0].node, 800) // a ban waits for a second
     await all((key) => passes(a, key).then(() => a.block(key, 3600)))
     net.crash(members[1].node)
     await net.advance(8000)

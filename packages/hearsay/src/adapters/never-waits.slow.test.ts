@@ -2,10 +2,10 @@
 import { randomInt } from 'hearsay-common'
 import { expect, it } from 'vitest'
 import { type Member, start } from '../../../../test/features/sharded-map/cluster.ts'
+import { LIMITERS } from '../../../../test/features/sharded-map/limiters.ts'
 import { randomStream } from '../../../../test/simulation/whole-node/plan.ts'
 import { sample } from '../../../../test/support/size.ts'
-import { type LimiterOptions, RateLimitStore } from './express-rate-limit/index.ts'
-import { createStore } from './fastify-rate-limit/index.ts'
+import { RateLimitStore } from './express-rate-limit/index.ts'
 import { ThrottlerStore } from './nestjs-throttler/index.ts'
 import { RateLimiterHearsay } from './rate-limiter-flexible/index.ts'
 
@@ -14,26 +14,6 @@ const LIMIT = 200
 /** 250 ms and two round trips. */
 const PERIOD_MS = 250 + 3
 
-/** Each returns a function that counts one request, and resolves with the total. */
-const LIMITERS: Record<string, (map: Member['map'], options: LimiterOptions) => (key: string) => Promise<number>> = {
-  'express-rate-limit'(map, options) {
-    const store = new RateLimitStore(map, options)
-    store.init({ windowMs: 3_600_000 })
-    return async (key) => (await store.increment(key)).totalHits
-  },
-  '@fastify/rate-limit'(map, options) {
-    const store = new (createStore(map, options))({}).child({ routeInfo: { method: 'GET', url: '/' } })
-    return (key) => new Promise((resolve) => store.incr(key, (_, sum) => resolve(sum?.current ?? 0), 3_600_000, 1e9))
-  },
-  '@nestjs/throttler'(map, options) {
-    const store = new ThrottlerStore(map, options)
-    return async (key) => (await store.increment(key, 3_600_000, 1e9, 1000, 'default')).totalHits
-  },
-  'rate-limiter-flexible'(map, options) {
-    const limiter = new RateLimiterHearsay({ storeClient: map, points: 1e9, duration: 3600, ...options })
-    return async (key) => (await limiter.consume(key)).consumedPoints
-  },
-}
 const express = LIMITERS['express-rate-limit'] as (typeof LIMITERS)[string]
 
 it.each(Object.entries(LIMITERS))(

@@ -14,6 +14,8 @@ import { KeyvStore } from './keyv/index.ts'
 
 const HOUR_MS = 3_600_000
 const QUORUM = { requireQuorum: true }
+const APPROXIMATE = { timeoutMs: 150 }
+const CACHE = { evict: true }
 const fresh = (more: object = {}) => ({ cookie: new session.Cookie(), user: 'asha', ...more })
 const lasting = (maxAge: number) => ({ cookie: { originalMaxAge: maxAge }, user: 'asha' })
 const codeOfError = ({ code }: { code: string }): string => code
@@ -316,28 +318,34 @@ describe('a slow server', () => {
     expect(await all((key) => b.get(key))).not.toContain(null)
   })
 
-  it.each(['blocks', 'crashes'])('makes no client that stays below a limit exceed it, if it %s', async (fault) => {
-    const { net, members } = await start(3)
-    const stores = members.slice(1).map(({ map }) => new RateLimitStore(map))
-    for (const store of stores) store.init({ windowMs: 1000 })
-    const counts: Promise<number>[] = []
-    net.setInterval(
-      () =>
-        void counts.push(
-          ...KEYS.slice(0, 15).map((key, i) => hits(stores[(counts.length / 15 + i) % 2] as RateLimitStore, key)),
-        ),
-      100,
-    )
-    await net.advance(1450)
-    if (fault === 'blocks') net.block(members[0].node, 3000)
-    else net.crash(members[0].node)
-    await net.advance(8000)
-    expect(Math.max(...(await net.settle(Promise.all(counts))))).toBeLessThanOrEqual(11)
-  })
+  it.each(['blocks', 'crashes'])(
+    'makes no client that stays below an approximate limit exceed it, if it %s',
+    async (fault) => {
+      const { net, members } = await start(3)
+      const stores = members.slice(1).map(({ map }) => new RateLimitStore(map, APPROXIMATE))
+      for (const store of stores) store.init({ windowMs: 1000 })
+      const counts: Promise<number>[] = []
+      net.setInterval(
+        () =>
+          void counts.push(
+            ...KEYS.slice(0, 15).map((key, i) => hits(stores[(counts.length / 15 + i) % 2] as RateLimitStore, key)),
+          ),
+        100,
+      )
+      await net.advance(1450)
+      if (fault === 'blocks') net.block(members[0].node, 3000)
+      else net.crash(members[0].node)
+      await net.advance(8000)
+      expect(Math.max(...(await net.settle(Promise.all(counts))))).toBeLessThanOrEqual(11)
+    },
+  )
 
-  it('leaves a limit in force, and gets the counts later', async () => {
+  it('leaves an approximate limit in force, and gets the counts later', async () => {
     const { net, members, all } = await start(3, {}, 1, { latency: 0.5 })
-    const [slow, store] = members.map(({ map }) => new RateLimitStore(map)) as [RateLimitStore, RateLimitStore]
+    const [slow, store] = members.map(({ map }) => new RateLimitStore(map, APPROXIMATE)) as [
+      RateLimitStore,
+      RateLimitStore,
+    ]
     await all((key) => hits(store, key))
     net.block(members[0].node, 3000)
     const startedAt = net.now
@@ -353,13 +361,13 @@ describe('a slow server', () => {
   it('gets a reset after the earlier counts, and no counts of a window that has ended', async () => {
     const { net, members, all } = await start(2)
     const [, { map }] = members
-    const [long, short] = ['long', 'short'].map((prefix) => new RateLimitStore(map, { prefix })) as [
+    const [long, short] = ['long', 'short'].map((prefix) => new RateLimitStore(map, { prefix, ...APPROXIMATE })) as [
       RateLimitStore,
       RateLimitStore,
     ]
     short.init({ windowMs: 500 })
     await all((key) => hits(long, key))
-    net.block(members[0].node, 3000)
+    net.block(members[0].node, 1000) // a reset waits for a second
     for (let i = 0; i < 5; i++) await all((key) => Promise.all([hits(long, key), hits(short, key)]))
     await all((key) => long.resetKey(key).then(() => hits(long, key)))
     expect(new Set(await all((key) => hits(long, key)))).toEqual(new Set([2]))
@@ -395,19 +403,22 @@ describe.each(['is in a minority', 'cannot join'])('a node that %s', (problem) =
 
 describe('a rate limiter', () => {
   // regression: one-flooding-client-defeats-the-limiter
-  it.each([0, 1, 2])('lets 100 requests of a flood pass, while server %i is blocked for a time', async (blocked) => {
-    const { net, members } = await start(4, {}, 1, { latency: 0.5 })
-    const store = new RateLimitStore(members[3].map)
-    const counts: Promise<number>[] = []
-    const stop = net.setInterval(() => void counts.push(...KEYS.slice(0, 9).map(() => hits(store, 'flood'))), 1)
-    await net.advance(10)
-    net.block((members[blocked] as Member).node, 1500)
-    await net.advance(2000)
-    stop()
-    expect((await net.settle(Promise.all(counts))).filter((count) => count <= 100)).toHaveLength(100)
-    await net.advance(100)
-    expect(await net.settle(hits(store, 'flood'))).toBe(counts.length + 1)
-  })
+  it.each([0, 1, 2].flatMap((blocked) => [{}, APPROXIMATE].map((options) => [blocked, options] as const)))(
+    'lets 100 requests of a flood pass, while server %i is blocked for a time, with %o',
+    async (blocked, options) => {
+      const { net, members } = await start(4, {}, 1, { latency: 0.5 })
+      const store = new RateLimitStore(members[3].map, options)
+      const counts: Promise<number>[] = []
+      const stop = net.setInterval(() => void counts.push(...KEYS.slice(0, 9).map(() => hits(store, 'flood'))), 1)
+      await net.advance(10)
+      net.block((members[blocked] as Member).node, 1500)
+      await net.advance(2000)
+      stop()
+      expect((await net.settle(Promise.all(counts))).filter((count) => count <= 100)).toHaveLength(100)
+      await net.advance(100)
+      expect(await net.settle(hits(store, 'flood'))).toBe(counts.length + 1)
+    },
+  )
 
   it('waits for one round trip, and not for the backup', async () => {
     const { net, members, all } = await start(3, {}, 1, { latency: 10 })
@@ -497,16 +508,16 @@ describe('the Keyv store', () => {
   })
 
   // regression: refused-cache-update-serves-old-value
-  it('drops the old value, and warns, if the new one is too large', async () => {
+  it('drops the old value of a cache, and warns, if the new one is too large', async () => {
     const { net, members } = await start(2)
-    const [writer, reader] = members.map(({ map }) => new Keyv(new KeyvStore(map))) as [Keyv, Keyv]
+    const [writer, reader] = members.map(({ map }) => new Keyv(new KeyvStore(map, CACHE))) as [Keyv, Keyv]
     await net.settle(writer.set('prices', 1).then(() => writer.set('prices', 'x'.repeat(1_100_000))))
     expect([await net.settle(reader.get('prices')), members[0].warnings]).toEqual([undefined, ['ERR_TOO_LARGE']])
   })
 
   it.each([1, 3])('makes room by evicting what is not read, on %i members', async (size) => {
     const { net, members } = await start(size, { maxBytes: 200_000 })
-    const caches = members.map(({ map }) => new Keyv(new KeyvStore(map), { throwOnErrors: true }))
+    const caches = members.map(({ map }) => new Keyv(new KeyvStore(map, CACHE), { throwOnErrors: true }))
     const steps = async (): Promise<void> => {
       await caches[0]?.set('hot', 1)
       for (let i = 0; i < 1000; i++) {
@@ -521,7 +532,7 @@ describe('the Keyv store', () => {
 
   it('makes room in a shard that a client has filled', async () => {
     const { net, members } = await start(2)
-    const store = new KeyvStore(members[0].map)
+    const store = new KeyvStore(members[0].map, CACHE)
     for (const key of [...neighborsOf('victim', 8, '::'), 'victim'])
       await net.settle(store.set(key, 'x'.repeat(1_000_000)))
     expect(await net.settle(store.get('victim'))).toHaveLength(1_000_000)
@@ -533,7 +544,6 @@ describe('the Keyv store', () => {
     await net.settle(store.set('revoked', 1))
     expect(await all((key) => store.set(key, 1).catch(codeOfError))).toContain('ERR_STORE_FULL')
     expect(await net.settle(store.get('revoked'))).toBe(1)
-    expect(() => new KeyvStore(members[0].map)).toThrow('another name')
   })
 
   // regression: shared-keyv-store-clears-other-namespace

@@ -23,8 +23,9 @@ export interface RateLimitInfo {
 }
 
 /**
- * Counts each client's requests across all members. A client's window starts with its first request. A crash forgets at
- * most the last 100 ms of counts, and while a key's owner is slow, each process counts by itself.
+ * Counts each client's requests across all members. A client's window starts with its first request. If the map cannot
+ * count a request, the request fails, unless the limiter has `passOnStoreError`. A crash forgets at most the last 100 ms
+ * of counts.
  *
  * @example
  * import { rateLimit } from 'express-rate-limit'
@@ -41,7 +42,7 @@ export class RateLimitStore {
   #windows = new Map<string, number>()
 
   /**
-   * @param map - A map for rate limiters only, or a promise of it.
+   * @param map - A sharded map, or a promise of it.
    * @throws {HearsayError} `ERR_BAD_OPTION`
    */
   constructor(map: ShardedMapSource, options: LimiterOptions = {}) {

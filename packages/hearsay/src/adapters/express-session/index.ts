@@ -156,7 +156,7 @@ export class SessionStore extends Store {
   constructor(map: ShardedMapSource, options: SessionStoreOptions = {}) {
     super()
     const { ttlMs = DAY_MS, disableTouch = false, timeoutMs } = checkOptions(options, RULES)
-    this.#source = new StoreMap(map, 'session store', timeoutMs, ({ holder }) => void (holder.purpose = 'sessions'))
+    this.#source = new StoreMap(map, timeoutMs, ({ holder }) => void (holder.purpose = 'sessions'))
     this.#ttlMs = this.#longestTtlMs = ttlMs
     this.#disableTouch = disableTouch
     this.#limits = { timeoutMs, failsFast: true }

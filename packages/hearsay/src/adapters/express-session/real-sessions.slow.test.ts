@@ -11,7 +11,6 @@ import { deleteMapKey, describeRings, readMapKey } from '../../unstable-admin.ts
 import { createNode } from '../../index.ts'
 import { shardedMap } from '../../plugins.ts'
 import { virtualNetwork } from '../../testing/index.ts'
-import { RateLimitStore } from '../express-rate-limit/index.ts'
 import { SessionStore } from './index.ts'
 
 const SECRET = 'x'.repeat(32)
@@ -269,16 +268,6 @@ it('ends a session whose expiry is moved into the past, but not one that was onl
   loaded.cookie.expires = new Date(0)
   await store.set('a', loaded)
   expect(await load()).toBeNull()
-})
-
-it('refuses to share a map with a rate limiter', () => {
-  const create = (types: (typeof SessionStore | typeof RateLimitStore)[], name: string) => {
-    const map = node.shardedMap(name)
-    return () => types.map((Type) => new Type(map))
-  }
-  expect(create([SessionStore, RateLimitStore], 'shared-1')).toThrow('another name')
-  expect(create([RateLimitStore, SessionStore], 'shared-2')).toThrow('another name')
-  expect(create([SessionStore, SessionStore], 'shared-3')).not.toThrow()
 })
 
 it('gives a touched session the maxAge that it has left', async () => {

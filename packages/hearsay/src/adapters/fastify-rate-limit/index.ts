@@ -1,4 +1,5 @@
-/** hearsay/fastify-rate-limit: a store for `@fastify/rate-limit`, without Redis. */
+/** hearsay/fastify-rate-limit: a store for `@fastify/rate-limit` 10 and 11, without Redis. */
+import { badOption } from 'hearsay-common'
 import { nextTick } from 'hearsay-common/node'
 import { Limiter, type LimiterOptions, type ShardedMapSource, type Sum } from '../../features/sharded-map/index.ts'
 
@@ -25,10 +26,10 @@ interface Settings {
 
 /**
  * Returns a class for the option `store` of `@fastify/rate-limit`, which counts each client's requests across all
- * members. A crash forgets at most the last 100 ms of counts, and while a key's owner is slow, each process counts by
- * itself.
+ * members. If the map cannot count a request, the request fails, unless the limiter has `skipOnError`. A crash forgets at
+ * most the last 100 ms of counts.
  *
- * @param map - A map for rate limiters only, or a promise of it.
+ * @param map - A sharded map, or a promise of it.
  * @param options - `prefix` defaults to `'fastify'`.
  * @throws {HearsayError} `ERR_BAD_OPTION`
  * @example
@@ -47,13 +48,18 @@ export function createStore(
   return class Store implements FastifyStore {
     readonly #limiter: Limiter
     readonly #factor: number
+    readonly #timeWindow: unknown
 
-    constructor({ continueExceeding, exponentialBackoff }: Settings, limiter = root) {
+    constructor({ continueExceeding, exponentialBackoff, timeWindow }: Settings, limiter = root) {
+      this.#timeWindow = timeWindow
       this.#limiter = limiter
       this.#factor = continueExceeding ? 1 : exponentialBackoff ? 2 : 0
     }
 
     incr(key: string, callback: CountCallback, timeWindow: number, max: number): void {
+      // Older versions pass `max` in this place, which would give the window a few milliseconds.
+      if (typeof this.#timeWindow === 'number' && timeWindow !== this.#timeWindow)
+        return callback(badOption('this store needs @fastify/rate-limit 10 or later: upgrade that package'))
       const penalty = this.#factor > 0 ? { limit: max, blockMs: timeWindow, factor: this.#factor } : undefined
       reply(this.#limiter.add(key, 1, timeWindow, penalty), callback)
     }

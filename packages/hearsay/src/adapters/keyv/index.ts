@@ -1,4 +1,4 @@
-/** hearsay/keyv: a storage adapter for Keyv 5, and so for cache-manager and NestJS, without Redis. */
+/** hearsay/keyv: a storage adapter for Keyv 4, 5 and 6, and so for cache-manager and NestJS, without Redis. */
 import { badOption, checkOptions, errorMessage, HearsayError } from 'hearsay-common'
 import {
   type CallOptions,
@@ -19,9 +19,9 @@ import {
 /** Options for {@link KeyvStore}. */
 export interface KeyvStoreOptions {
   /**
-   * Whether a full map makes room by evicting entries: first those that nobody has read, and then the least recently
-   * used. With `false`, a full map refuses the write instead. Use `false` for entries that must not disappear, such as
-   * revoked tokens. Default: `true`.
+   * Whether the entries are a cache, which the map may drop. A full map then evicts them, first those that nobody has read,
+   * and then the least recently used. A write that fails deletes the key's old value. Default: `false`, so an entry stays
+   * until it expires or is deleted, and a full map refuses writes, as Redis does by default.
    */
   readonly evict?: boolean | undefined
   /** How long an operation may take, in milliseconds. Default: 30,000. */
@@ -29,12 +29,14 @@ export interface KeyvStoreOptions {
 }
 
 const DEFAULT_TIMEOUT_MS = 30_000
-const SHARED = 'several Keyv namespaces share one KeyvStore, so clear() is refused: give each Keyv its own'
+const SHARED = 'several Keyv namespaces share one KeyvStore, which cannot tell their keys apart: give each Keyv its own'
+/** A map never evicts an entry that has no TTL, so a cached value without one gets this TTL of over a century. */
+const CACHE_TTL_MS = MAX_TTL_MS / 2
 const DELETE = { type: OPERATIONS.delete, condition: CONDITIONS.always, ttlMs: Infinity }
 
 /**
  * Keeps Keyv's entries in a sharded map, under `NAMESPACE::KEY`. Give each `Keyv` its own adapter. They may share a
- * map. Keyv does not throw, so a failed write also causes a warning on the node.
+ * map. Keyv 5 does not throw by default, so a failed write also causes a warning on the node.
  *
  * @example
  * import { Keyv } from 'keyv'
@@ -57,16 +59,28 @@ export class KeyvStore {
    */
   #listenersAtNamespace = 0
   #isShared = false
+  /** The namespaces that this adapter has had. */
+  readonly #namespaces = new Set<string | undefined>()
+  #isKeyv6 = false
 
   /** @param map - A map, or a promise of it. @throws {HearsayError} `ERR_BAD_OPTION` */
   constructor(map: ShardedMapSource, options: KeyvStoreOptions = {}) {
-    const { evict = true, timeoutMs } = checkOptions(options, { evict: 'boolean', timeoutMs: STORE_TIMEOUT })
-    this.#map = new StoreMap(map, evict ? 'Keyv store that evicts' : 'Keyv store that keeps its keys', timeoutMs)
+    const { evict = false, timeoutMs } = checkOptions(options, { evict: 'boolean', timeoutMs: STORE_TIMEOUT })
+    this.#map = new StoreMap(map, timeoutMs)
     this.#evicts = evict
     this.#limits = { timeoutMs, failsFast: true }
   }
 
-  /** Set by Keyv. */
+  /**
+   * @internal Only Keyv 6 reads this property, which tells the adapter whose conventions to follow. Because it is
+   *   undefined, Keyv 6 passes relative TTLs, as the other versions do.
+   */
+  get capabilities(): undefined {
+    this.#isKeyv6 = true
+    return undefined
+  }
+
+  /** Set by Keyv. Keyv 6 sets it only if the adapter has `has()`, `hasMany()`, `setMany()` and `deleteMany()`. */
   get namespace(): string | undefined {
     return this.#namespace
   }
@@ -77,6 +91,7 @@ export class KeyvStore {
     this.#isShared ||= isOtherKeyv && namespace !== this.#namespace
     this.#listenersAtNamespace = listeners
     this.#namespace = namespace
+    this.#namespaces.add(namespace)
     // If several `Keyv` instances share this adapter, its prefix stays the same, and only Keyv's own key prefix
     // separates their keys. Otherwise the prefix is the namespace, escaped so that no adapter's prefix starts with
     // another adapter's prefix.
@@ -84,30 +99,55 @@ export class KeyvStore {
     else this.#prefix = `${fitPrefix(encodeURIComponent(namespace ?? ''))}::`
   }
 
-  /** Keyv listens for `error`, because it would otherwise report a failed read as a miss, and say nothing. */
+  /** Keyv listens for `error`. Before version 6, it would otherwise report a failed read as a miss, and say nothing. */
   on(event: string, listener: (error: unknown) => void): this {
     if (event === 'error') this.#errorListeners.push(listener)
     return this
   }
 
   async get<Value>(key: string): Promise<Value | undefined> {
-    return (await this.#read(fitKey(key), true))?.[1] as Value | undefined
+    return (await this.#read(this.#fit(key), true))?.[1] as Value | undefined
+  }
+
+  /** @internal Before version 6, Keyv expects a read that fails to count as a miss here. */
+  getMany<Value>(keys: readonly string[]): Promise<(Value | undefined)[]> {
+    return Promise.all(
+      keys.map((key) => this.get<Value>(key)).map((read) => (this.#isKeyv6 ? read : read.catch(() => undefined))),
+    )
+  }
+
+  /** @internal */
+  async has(key: string): Promise<boolean> {
+    return (await this.get(key)) !== undefined
+  }
+
+  /** @internal */
+  hasMany(keys: readonly string[]): Promise<boolean[]> {
+    return Promise.all(keys.map((key) => this.has(key)))
   }
 
   /** @param ttlMs - Default: no expiry. */
   async set(key: string, value: unknown, ttlMs: number = Number.POSITIVE_INFINITY): Promise<void> {
-    await (ttlMs < 0 ? this.delete(key) : this.#map.use((map) => this.#write(map, key, value, ttlMs)))
+    await (ttlMs < 0 ? this.delete(key) : this.#map.use((map) => this.#write(map, String(key), value, ttlMs)))
+  }
+
+  /**
+   * @internal Writes each entry by itself, so if one write fails, the others can still succeed. Keyv hands the booleans to
+   *   its caller, although the adapter's type in Keyv 5 has no result.
+   */
+  setMany(entries: readonly { key: string; value: unknown; ttl?: number | undefined }[]): Promise<never> {
+    return Promise.all(entries.map(({ key, value, ttl }) => this.set(key, value, ttl).then(() => true))) as never
   }
 
   async #write(map: OpenShardedMap<unknown>, key: string, value: unknown, ttlMs: number): Promise<void> {
-    const fitted = fitKey(key)
+    const fitted = this.#fit(key)
     const name = this.#prefix + fitted
     try {
       const withKey = (): unknown => (typeof value === 'string' ? JSON.stringify([key, value]) : [key, value])
       const operation = {
         type: this.#evicts ? OPERATIONS.cache : OPERATIONS.set,
         condition: CONDITIONS.always,
-        ttlMs: ttlMs > 0 && ttlMs <= MAX_TTL_MS ? Math.ceil(ttlMs) : Infinity,
+        ttlMs: ttlMs > 0 && ttlMs < CACHE_TTL_MS ? Math.ceil(ttlMs) : this.#evicts ? CACHE_TTL_MS : Infinity,
         argument: map.encode(fitted === key ? value : withKey()),
       }
       await map.change(name, operation, this.#limits)
@@ -123,14 +163,25 @@ export class KeyvStore {
     }
   }
 
-  delete(key: string): Promise<boolean> {
-    return this.#map.use((map) => map.change(this.#prefix + fitKey(key), DELETE, this.#limits))
+  async delete(key: string): Promise<boolean> {
+    const name = this.#prefix + this.#fit(key)
+    return this.#map.use((map) => map.change(name, DELETE, this.#limits))
+  }
+
+  /** @internal Resolves with whether all keys existed. For Keyv 6, it resolves with whether each key existed. */
+  async deleteMany(keys: readonly string[]): Promise<boolean> {
+    const existed = await Promise.all(keys.map((key) => this.delete(key)))
+    return this.#isKeyv6 ? (existed as never) : existed.every(Boolean)
   }
 
   /** Deletes the keys of this adapter's namespace. @throws {HearsayError} `ERR_BAD_OPTION` if it has several. */
   clear(): Promise<void> {
     return this.#map.use(async (map) => {
-      const remove = (key: string): unknown => key.startsWith(this.#prefix) && map.change(key, DELETE, this.#limits)
+      const remove = async (key: string): Promise<void> => {
+        if (!key.startsWith(this.#prefix)) return
+        const entry = await map.peek(key, this.#limits, false).catch(() => undefined) // it may be undecodable
+        if (entry === undefined || !isCount(entry)) await map.change(key, DELETE, this.#limits)
+      }
       if (!this.#isShared)
         return forEachKey(map, this.#limits.timeoutMs, remove).then(() => map.holder.problems.assertComplete())
       map.warn('ERR_BAD_OPTION', SHARED)
@@ -148,15 +199,31 @@ export class KeyvStore {
     }
   }
 
+  /** @throws {HearsayError} `ERR_BAD_OPTION` if the key could belong to any of several namespaces. */
+  #fit(given: string | number): string {
+    const key = String(given)
+    if (this.#isShared && ![...this.#namespaces].some((name) => key.startsWith(`${name}:`))) throw badOption(SHARED)
+    return fitKey(key)
+  }
+
   /** Reads an entry with its original key. If the key had to be hashed, the original is stored with the value. */
   async #read(fitted: string, isUse: boolean): Promise<[key: string, value: unknown] | undefined> {
     try {
       const entry = await this.#map.use((map) => map.peek(this.#prefix + fitted, this.#limits, isUse))
-      if (entry === undefined || !fitted.startsWith(HASHED)) return entry && [fitted, entry.value]
+      if (entry === undefined || isCount(entry)) return undefined
+      if (!fitted.startsWith(HASHED)) return [fitted, entry.value]
       return (typeof entry.value === 'string' ? JSON.parse(entry.value) : entry.value) as [string, unknown]
     } catch (error) {
-      for (const listener of this.#errorListeners) listener(error)
+      if (!this.#isKeyv6) for (const listener of this.#errorListeners) listener(error)
       throw error
     }
   }
+}
+
+/**
+ * Whether an entry belongs to a rate limiter without a prefix, whose keys can look like Keyv's, as the address `::1` does.
+ * Keyv never stores a bare number.
+ */
+function isCount({ value, ttlMs }: { readonly value: unknown; readonly ttlMs: number }): boolean {
+  return typeof value === 'number' && ttlMs < CACHE_TTL_MS / 2
 }

@@ -1,4 +1,5 @@
 /** hearsay/nestjs-throttler: a storage for `@nestjs/throttler` 6, without Redis. */
+import { badOption } from 'hearsay-common'
 import { Limiter, type LimiterOptions, type ShardedMapSource } from '../../features/sharded-map/index.ts'
 
 export type { LimiterOptions } from '../../features/sharded-map/index.ts'
@@ -13,8 +14,8 @@ export interface ThrottlerRecord {
 
 /**
  * Counts each client's requests across all members, for the option `storage` of `ThrottlerModule`. As with Redis, a
- * window starts with the client's first request. A crash forgets at most the last 100 ms of counts, and while a key's
- * owner is slow, each process counts by itself.
+ * window starts with the client's first request, and a request fails if it cannot be counted. A crash forgets at most
+ * the last 100 ms of counts.
  *
  * @example
  * const { ThrottlerModule } = await import('@nestjs/throttler')
@@ -26,7 +27,7 @@ export class ThrottlerStore {
   readonly #limiter: Limiter
 
   /**
-   * @param map - A map for rate limiters only, or a promise of it.
+   * @param map - A sharded map, or a promise of it.
    * @param options - `prefix` defaults to `'nestjs'`.
    * @throws {HearsayError} `ERR_BAD_OPTION`
    */
@@ -39,6 +40,8 @@ export class ThrottlerStore {
    * block.
    */
   async increment(key: string, ttlMs: number, limit: number, blockMs: number, name: string): Promise<ThrottlerRecord> {
+    // Older versions pass only a key and a window, and up to version 4 that window is in seconds.
+    if (typeof name !== 'string') throw badOption('this store needs @nestjs/throttler 6 or later: upgrade that package')
     const penalty = blockMs > 0 ? { limit, blockMs, factor: 0 } : undefined
     const sum = await this.#limiter.child(name).add(key, 1, ttlMs, penalty)
     const seconds = Math.ceil(sum.ttlMs / 1000)

@@ -8,11 +8,12 @@ import { Limiter, type ShardedMapSource, type Sum } from '../../features/sharded
 
 /** The usual options of a rate-limiter-flexible limiter. Limiters with the same `keyPrefix` share their counts. */
 export interface RateLimiterHearsayOptions extends IRateLimiterStoreOptions {
-  /** A map for rate limiters only, or a promise of it. */
+  /** A sharded map, or a promise of it. */
   storeClient: ShardedMapSource
   /**
-   * How long a request waits for a key's owner that does not answer, in milliseconds, before this process counts by
-   * itself. With 0, no request waits, and the limit is approximate. Default: 150.
+   * Makes the limit approximate: after a key's owner has not answered for this many milliseconds, this process counts by
+   * itself. With 0, no request waits. By default, the limit is exact: a call waits for its count, and fails after 30
+   * seconds.
    */
   timeoutMs?: number | undefined
 }
@@ -24,8 +25,8 @@ export interface RateLimiterHearsayOptions extends IRateLimiterStoreOptions {
 const StoreLimiter: typeof RateLimiterStoreAbstract = Object.getPrototypeOf(flexible.RateLimiterMemcache) as never
 
 /**
- * Counts each key's points across all members, in place of `RateLimiterRedis`. A crash forgets at most the last 100 ms
- * of points, and while a key's owner is slow, each process counts by itself.
+ * Counts each key's points across all members, in place of `RateLimiterRedis`. If the map cannot count, a call goes to
+ * `insuranceLimiter`, or else rejects with an error. A crash forgets at most the last 100 ms of points.
  *
  * @example
  * const node = await createNode({ plugins: [shardedMap()] })
@@ -58,8 +59,8 @@ export class RateLimiterHearsay extends StoreLimiter {
   }
 
   /**
-   * @internal A duration of 0 means that the points never expire. The key's owner applies `blockDuration`, because only
-   *   it knows when the points cross the limit, and whether a longer block is in force.
+   * @internal A duration of 0 means that the points never expire. For an exact limiter, the base class starts
+   *   `blockDuration`. For an approximate one, the key's owner does, because only it knows when the points cross the limit.
    */
   async _upsert(
     key: string,
@@ -68,11 +69,12 @@ export class RateLimiterHearsay extends StoreLimiter {
     isReplacement = false,
   ): Promise<Sum | undefined> {
     const windowMs = durationMs > 0 ? durationMs : Infinity
-    if (isReplacement)
-      return this.#isConsuming ? undefined : this.#limiter.set(key, Number(points), windowMs, this.points)
     const limit = Math.max(this.points, (this.blockOnConsumed || 0) - 1)
-    const penalty =
-      this.#isConsuming && this.blockDuration > 0 ? { limit, blockMs: 1000 * this.blockDuration, factor: 0 } : undefined
+    const { isExact } = this.#limiter
+    if (isReplacement && !this.#isConsuming) return this.#limiter.set(key, Number(points), windowMs, limit)
+    if (isReplacement) return isExact ? this.#limiter.block(key, Number(points), windowMs) : undefined
+    const mayBlock = !isExact && this.#isConsuming && this.blockDuration > 0
+    const penalty = mayBlock ? { limit, blockMs: 1000 * this.blockDuration, factor: 0 } : undefined
     return this.#limiter.add(key, Number(points), windowMs, penalty)
   }
 

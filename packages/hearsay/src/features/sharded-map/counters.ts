@@ -10,13 +10,18 @@ import { COUNTS, isLazy, OPERATIONS, type Operation, plain, readTtl } from './wi
 const SYNC_MS = 250
 /** The options for reading a count from a backup while the owner is slow. Local counting continues from that value. */
 const ASK_BACKUP: CallOptions = { timeoutMs: 25, isUnordered: true }
+/** The options of an exact limiter's request. */
+const EXACT: CallOptions = { failsFast: true }
 /** How far a backup's counts may lag behind the owner's, in milliseconds. */
 const BACKUP_LAG_MS = 200
 
 /** How long a limiter's operations wait, in milliseconds. */
 export interface CountLimits {
-  /** How long a request waits for a silent owner before this node counts it locally. With 0, no request waits. */
-  readonly silenceMs: number
+  /**
+   * How long a request waits for a silent owner before this node counts it locally. With 0, no request waits. If it is
+   * undefined, a request gets the owner's total or fails.
+   */
+  readonly silenceMs: number | undefined
   /** The timeout of `set` and `reset`, which are ordinary writes. */
   readonly writeMs: number | undefined
 }
@@ -48,9 +53,9 @@ interface Difference {
 /**
  * The counters of the rate limiters.
  *
- * A request waits for a silent owner for at most `silenceMs`. After that, this process counts the request in its own
- * table. It later sends the owner a difference: the sum of the requests that it has counted locally. The owner replies
- * with the total, which updates the table.
+ * An exact limiter only asks the key's owner. An approximate limiter waits for a silent owner for at most `silenceMs`.
+ * After that, this process counts the request in its own table. It later sends the owner a difference: the sum of the
+ * requests that it has counted locally. The owner replies with the total, which updates the table.
  *
  * A difference identifies its window by two times on the map's clock. The owner drops the difference if that window
  * has ended or has been reset.
@@ -72,6 +77,7 @@ export class Counters {
 
   /** Runs a `count` operation. Resolves with the new count, or for `reset` with the old one. */
   async run(given: string, operation: Operation, { silenceMs, writeMs }: CountLimits): Promise<Sum | undefined> {
+    if (silenceMs === undefined) return (await this.#send(given, operation, EXACT)).sum
     const key = copyString(given)
     const difference = this.#differences.get(key)
     if (!isLazy(operation)) {

@@ -28,19 +28,14 @@ const MAX_LENGTH = { prefix: 100, key: 230 } as const
 const MAX_CHILDREN = 64
 /** How many keys {@link forEachKey} works on at once. */
 const BATCH = 100
-/**
- * The property of a map that records which kind of store uses it. The symbol is registered globally, so that the
- * CommonJS and the ESM build find the same property.
- */
-const USED_BY = Symbol.for('hearsay:usedBy')
 
 /** The options of the stores for rate limiters. */
 export interface LimiterOptions {
   /** Separates this limiter's counts from those of other limiters on the same map. */
   readonly prefix?: string | undefined
   /**
-   * How long a request waits for a key's owner that does not answer, in milliseconds. After that, this process counts
-   * the request locally. Default: 150.
+   * Makes the limit approximate: after a key's owner has not answered for this many milliseconds, this process counts
+   * the request locally. By default, the limit is exact: a request waits for its count, and fails after 30 seconds.
    *
    * A request can wait longer in two cases: up to a second while a deploy moves the key, and up to 8 seconds in a
    * process that has just started.
@@ -61,8 +56,6 @@ export interface LimiterOptions {
  */
 export type ShardedMapSource = ShardedMap | PromiseLike<ShardedMap>
 
-type StoreKind = 'rate limiter' | 'session store' | 'Keyv store that evicts' | 'Keyv store that keeps its keys'
-
 /** A store's map, which may have been given as a promise that has not resolved yet. */
 export class StoreMap {
   /** Undefined until the promise has resolved. */
@@ -72,18 +65,16 @@ export class StoreMap {
   readonly #timeoutMs: number
 
   /**
-   * Reserves the map for the stores of one kind.
-   * @param onMap - Called once the map is there. If that or the reservation fails later, so does each operation.
+   * @param onMap - Called once the map is there. If that fails, or the promise gives no map, so does each operation.
    * @throws {HearsayError} `ERR_BAD_OPTION`
    */
   constructor(
     source: ShardedMapSource,
-    kind: StoreKind,
     timeoutMs: number = DEFAULT_TIMEOUT_MS,
     onMap?: (map: OpenShardedMap<unknown>) => void,
   ) {
     const accept = (given: ShardedMap): void => {
-      const map = reserve(given, kind)
+      const map = checkMap(given)
       onMap?.(map)
       this.current = map
       for (const run of this.#waiting) run() // at once, so that no later operation overtakes them
@@ -109,13 +100,9 @@ export class StoreMap {
   }
 }
 
-function reserve(map: ShardedMap, kind: StoreKind): OpenShardedMap<unknown> {
+function checkMap(map: ShardedMap): OpenShardedMap<unknown> {
   if (typeof Reflect.get(Object(map), 'getEntry') !== 'function')
     throw badOption('a store needs a sharded map: pass the result of "node.shardedMap(name)", or a promise of it')
-  const user = Reflect.get(map, USED_BY) as typeof kind | undefined
-  if (user === undefined) Object.defineProperty(map, USED_BY, { value: kind })
-  else if (user !== kind)
-    throw badOption(`a ${user} already uses the map "${map.name}": open a map with another name for this ${kind}`)
   return map as OpenShardedMap<unknown>
 }
 
@@ -165,9 +152,14 @@ export class Limiter {
     const { prefix = defaultPrefix, timeoutMs } = checkOptions(options, rules)
     this.prefix = prefix
     this.#create = (name) => new Limiter(this.#map.current ?? map, { timeoutMs, prefix: `${prefix} ${name}` })
-    this.#map = new StoreMap(map, 'rate limiter', undefined, onMap)
+    this.#map = new StoreMap(map, undefined, onMap)
     this.#start = prefix === '' ? '' : fitPrefix(prefix) + SEPARATOR
-    this.#limits = { silenceMs: timeoutMs ?? SLOW_MS, writeMs: timeoutMs ? Math.max(timeoutMs, MOVING_MS) : undefined }
+    this.#limits = { silenceMs: timeoutMs, writeMs: timeoutMs ? Math.max(timeoutMs, MOVING_MS) : undefined }
+  }
+
+  /** Whether each request waits for the key's owner. */
+  get isExact(): boolean {
+    return this.#limits.silenceMs === undefined
   }
 
   /** Returns a limiter that has the same options as this one, but separate counts, for example for one route. */
@@ -195,6 +187,11 @@ export class Limiter {
    */
   set(key: unknown, value: number, windowMs: number, limit: number): Promise<Sum> {
     return this.#run(key, COUNTS.set, value, windowMs, { limit, blockMs: windowMs, factor: 0 }) as Promise<Sum>
+  }
+
+  /** Bans a key, and raises its count to `value`. A longer ban stays in force. Only for an exact limiter. */
+  block(key: unknown, value: number, blockMs: number): Promise<Sum> {
+    return this.#run(key, COUNTS.block, value, blockMs) as Promise<Sum>
   }
 
   /** Resolves with the count that the key had. */
