@@ -3,6 +3,7 @@ import session from 'express-session'
 import { describe, expect, it, vi } from 'vitest'
 import { AVAILABLE, KEYS, type MapCluster, type Member, start } from '../../../../test/features/sharded-map/cluster.ts'
 import { runScaleDown, smallHeap } from '../../../../test/features/sharded-map/scale-downs.ts'
+import { withCookieSent } from '../../../../test/features/sharded-map/sessions.ts'
 import { shardOf } from '../features/sharded-map/protocol/shards.ts'
 import { ShardCopy } from '../features/sharded-map/protocol/shard-copy.ts'
 import type { ShardedMapOptions } from '../plugins.ts'
@@ -10,7 +11,7 @@ import { SessionStore } from './express-session/index.ts'
 import { KeyvStore } from './keyv/index.ts'
 
 const MAX_BYTES = 1_000_000
-/** After this time, a small session is staler than the large ones of a flood. */
+/** A time after which users count as idle. */
 const IDLE_MS = 50_000
 const range = (count: number): number[] => [...Array(count).keys()]
 const sessionOf = (bytes = 0) => ({ cookie: { originalMaxAge: 3_600_000 }, returnTo: 'x'.repeat(bytes) })
@@ -127,7 +128,7 @@ describe.each([1, 2, 3])('a full map of sessions on %i servers', (size) => {
     await net.settle(site.next.destroy('out'))
     await net.advance(IDLE_MS) // a skip would end the leases, and copies that move count as just used
     await site.flood(400, true)
-    await net.settle(store.set('out', sessionOf()))
+    await net.settle(store.set('out', withCookieSent(sessionOf())))
     for (const [id, running] of Object.entries({ out, evicted }))
       await net.settle(store.touch(id, running).then(() => store.set(id, Object.assign(running, { seen: 1 }))))
     expect(await site.missing(['out', 'evicted'])).toEqual(['out', 'evicted'])
@@ -325,7 +326,7 @@ describe('a full map of sessions', () => {
     const store = new Site(cluster).next
     for (const i of range(1000)) await net.settle(store.destroy(`${i}`))
     const latest = range(20).map((i) => `${980 + i}`)
-    for (const id of latest) expect(await net.settle(store.set(id, sessionOf()).then(() => store.get(id)))).toBeNull()
+    for (const id of latest) expect(await net.settle(store.set(id, withCookieSent(sessionOf())).then(() => store.get(id)))).toBeNull()
   })
 
   it('keeps a member with less memory within its limit', async () => {

@@ -3,6 +3,7 @@ import session from 'express-session'
 import { Keyv } from 'keyv'
 import { describe, expect, it } from 'vitest'
 import { AVAILABLE, KEYS, type Member, start } from '../../../../test/features/sharded-map/cluster.ts'
+import { withCookieSent } from '../../../../test/features/sharded-map/sessions.ts'
 import { shardOf } from '../features/sharded-map/protocol/shards.ts'
 import { decodeStructured, encodeStructured } from '../plugin-api.ts'
 import { shardedMap } from '../plugins.ts'
@@ -150,7 +151,7 @@ describe('the session store', () => {
     const store = new SessionStore(members[0].map)
     const rotate = async (): Promise<void> => {
       for (let i = 0; i < 2000; i++) await store.set(`id-${i}`, fresh()).then(() => store.destroy(`id-${i}`))
-      for (let i = 1990; i < 2000; i++) await store.set(`id-${i}`, fresh())
+      for (let i = 1990; i < 2000; i++) await store.set(`id-${i}`, withCookieSent(fresh()))
     }
     await net.settle(rotate())
     expect([await net.settle(members[0].map.size()), total(members, 'bytes')]).toEqual([0, 0])
@@ -170,7 +171,7 @@ describe('the session store', () => {
     await net.settle(store.set('id', fresh()).then(() => store.get('id')))
     const save = (_: unknown, i: number): Promise<unknown> => store.set(`${i}`, fresh({ returnTo: 'x'.repeat(1900) }))
     await net.settle(Promise.all(Array.from({ length: 2000 }, save)))
-    expect(statsOf({ node, map, warnings: [] })['bytes']).toBeCloseTo(1e6, -4)
+    expect(statsOf({ node, map, warnings: [] })['bytes']).toBeCloseTo(2e6, -4)
     await net.settle(store.set('id', fresh({ cart: 'x'.repeat(10_000) })))
     expect(await net.settle(store.get('id'))).toHaveProperty('cart')
   })
@@ -272,14 +273,14 @@ describe('a slow server', () => {
     }
   })
 
-  it('delays no read of a session whose change is waiting for it', async () => {
+  it('delays no read of a session while changes of other sessions are waiting for it', async () => {
     const { net, members, all } = await start(3, {}, 1, { latency: 0.5 })
     const store = new SessionStore(members[1].map)
     await all((key) => store.set(key, lasting(HOUR_MS)))
     await net.fastForward(HOUR_MS / 2)
     await net.advance(2000) // the skip has ended the leases
     net.block(members[0].node, 3000)
-    for (const key of KEYS) void store.set(key, lasting(HOUR_MS))
+    for (const key of KEYS) void store.set(`other ${key}`, lasting(HOUR_MS))
     for (let round = 0; round < 3; round++) {
       const startedAt = net.now
       expect(new Set(await all((key) => request(store, key)))).toEqual(new Set(['asha']))

@@ -1,5 +1,6 @@
 /** hearsay/express-session: a session store for express-session and `@fastify/session`, without Redis. */
 import { AsyncLocalStorage } from 'node:async_hooks'
+import type { ServerResponse } from 'node:http'
 import { nextTick } from 'hearsay-common/node'
 import { type Session, type SessionData, Store } from 'express-session'
 import { BoundedMap, checkOptions, copyString, errorMessage, type HearsayError, numbers } from 'hearsay-common'
@@ -59,7 +60,7 @@ interface Stored {
 /** The parts of the frameworks' sessions that the store uses. */
 interface AnySession extends Partial<SessionData> {
   /** Only in express-session. */
-  readonly req?: { readonly res?: { readonly headersSent?: boolean } }
+  readonly req?: { readonly res?: Partial<Pick<ServerResponse, 'headersSent' | 'writableEnded' | 'cork' | 'uncork'>> }
   /** Only in `@fastify/session`. */
   isModified?(): boolean
   [LONG_ID]?: string
@@ -126,6 +127,11 @@ export class SessionStore extends Store {
    */
   readonly #stored = new WeakMap<object, Stored>()
   /**
+   * The same state for each object that a loaded session contains. Some libraries, such as express-openid-connect, save
+   * a new object around the loaded data. That save must not undo a logout either.
+   */
+  readonly #storedParts = new WeakMap<object, Stored>()
+  /**
    * The session objects that have been passed to a save. Fastify's `isModified()` is reliable only before the first
    * save, because it misses the changes that a request makes while a save is under way.
    */
@@ -152,11 +158,11 @@ export class SessionStore extends Store {
   /** How long a session that only the other side of a partition has may still last. */
   #longestTtlMs: number
 
-  /** @param map - A map for sessions only, or a promise of it. @throws {HearsayError} `ERR_BAD_OPTION` */
+  /** @param map - A map, or a promise of it. @throws {HearsayError} `ERR_BAD_OPTION` */
   constructor(map: ShardedMapSource, options: SessionStoreOptions = {}) {
     super()
     const { ttlMs = DAY_MS, disableTouch = false, timeoutMs } = checkOptions(options, RULES)
-    this.#source = new StoreMap(map, timeoutMs, ({ holder }) => void (holder.purpose = 'sessions'))
+    this.#source = new StoreMap(map, timeoutMs, ({ holder }) => holder.claim('sessions'))
     this.#ttlMs = this.#longestTtlMs = ttlMs
     this.#disableTouch = disableTouch
     this.#limits = { timeoutMs, failsFast: true }
@@ -191,14 +197,28 @@ export class SessionStore extends Store {
       if (session === null && this.#map.mayLackKeys) this.#missed.run(id, () => callback?.(error, session))
       else callback?.(error, session)
     }
-    return this.#run(() => this.#load(keyOf(id), true), callback && onLoaded)
+    return this.#run(() => this.#load(keyOf(id), 'client'), callback && onLoaded)
   }
 
-  /** Saves a session, unless it has been destroyed. */
+  /** Saves a session. One that was loaded from the store, or contains loaded data, is not saved once it has been destroyed. */
   set(id: string, session: object): Promise<void>
   set(id: string, session: object, callback?: SessionCallback): void
   set(id: string, session: object, callback?: SessionCallback): Promise<void> | undefined {
-    return this.#run(() => this.#save(id, session), callback)
+    const response = (session as AnySession | null)?.req?.res
+    if (!callback || response?.cork === undefined || response.headersSent)
+      return this.#run(() => this.#save(id, session), callback)
+    // express-session writes the response while the save is running, and a browser follows a redirect at once.
+    response.cork()
+    return this.#run(
+      () => this.#save(id, session),
+      (error) => {
+        try {
+          callback(error)
+        } finally {
+          if (!response.writableEnded) response.uncork?.()
+        }
+      },
+    )
   }
 
   /**
@@ -255,6 +275,13 @@ export class SessionStore extends Store {
     return this.#run(() => this.#list(), callback)
   }
 
+  /** Lists the ids of all sessions. It reads all of them. */
+  ids(): Promise<string[]>
+  ids(callback: SessionCallback<string[]>): void
+  ids(callback?: SessionCallback<string[]>): Promise<string[]> | undefined {
+    return this.#run(async () => (await this.#list()).map(({ id }) => id), callback)
+  }
+
   /** Counts the sessions. It reads all of them. */
   override length(): Promise<number>
   override length(callback: SessionCallback<number>): void
@@ -262,14 +289,14 @@ export class SessionStore extends Store {
     return this.#run(async () => (await this.#list()).length, callback)
   }
 
-  /** Destroys all sessions. */
+  /** Destroys all sessions. The map's other keys stay. */
   override clear(): Promise<void>
   override clear(callback?: SessionCallback): void
   override clear(callback?: SessionCallback): Promise<void> | undefined {
     const { timeoutMs } = this.#limits
     return this.#run(async () => {
       this.#map.assertReachable()
-      await forEachKey(this.#map, timeoutMs, (key) => this.#destroy(key))
+      await forEachKey(this.#map, timeoutMs, async (key) => (await this.#isSession(key)) && this.#destroy(key))
       this.#map.holder.problems.assertComplete()
     }, callback)
   }
@@ -306,23 +333,28 @@ export class SessionStore extends Store {
   async #list(): Promise<ListedSession[]> {
     const sessions: ListedSession[] = []
     await forEachKey(this.#map, this.#limits.timeoutMs, async (key) => {
-      const session = await this.#load(key)
+      const session = await this.#load(key, 'listing')
       const text = session && this.#stored.get(session)?.text
       if (text) sessions.push({ ...session, id: (key.startsWith(HASHED) && parse(text)[LONG_ID]) || key })
     })
     return sessions
   }
 
-  async #load(key: string, isForClient = false): Promise<SessionData | null> {
+  async #isSession(key: string): Promise<boolean> {
+    return (await this.#map.peek(key, this.#limits, false))?.isEvictable === true
+  }
+
+  async #load(key: string, reader?: 'client' | 'listing'): Promise<SessionData | null> {
+    const isForClient = reader === 'client'
     const now = this.#map.now()
     const renewedUntil = this.#renewing.get(key) ?? -Infinity
     const entry = await this.#map.peek(key, this.#limits, isForClient)
     const text = entry?.value as string
-    if (entry === undefined || text === GENERATION_MARK) return null
+    if (entry === undefined || text === GENERATION_MARK || (reader === 'listing' && !entry.isEvictable)) return null
     const session = parse(text)
     const { cookie } = session
     const leftMs = entry.ttlMs > GRACE_MS ? entry.ttlMs - GRACE_MS : renewedUntil - now
-    if (leftMs <= 0) return !isForClient || (await this.#end(key, entry.version)) ? null : this.#load(key, true)
+    if (leftMs <= 0) return !isForClient || (await this.#end(key, entry.version)) ? null : this.#load(key, 'client')
     // A session that has been read is evicted last. The first read is also recorded with a write, because the message
     // that reports a read to the other members can be lost.
     if (entry.isFirstUse) this.#sendRenewal(key, RETURNED)
@@ -334,7 +366,9 @@ export class SessionStore extends Store {
       cookieExpiry = Date.now() + leftMs
       Object.assign(cookie, { expires: new Date(cookieExpiry).toISOString() })
     }
-    this.#stored.set(session, { key, text, endsAt: now + leftMs - 1, version: entry.version, cookieExpiry })
+    const stored = { key, text, endsAt: now + leftMs - 1, version: entry.version, cookieExpiry }
+    this.#stored.set(session, stored)
+    for (const part of Object.values(session)) if (isObject(part)) this.#storedParts.set(part, stored)
     return session as SessionData
   }
 
@@ -398,22 +432,22 @@ export class SessionStore extends Store {
   async #write(id: string, session: AnySession, text: string, lifeMs: number, prefix?: string): Promise<boolean> {
     const key = keyOf(id)
     const now = this.#map.now()
-    const { endsAt = -Infinity } = this.#storedFor(key, session) ?? {}
+    const isFrameworks = 'req' in session || session.isModified !== undefined
+    const { endsAt = -Infinity } = (isFrameworks ? this.#storedFor(key, session) : this.#originOf(session, key)) ?? {}
     const saving = { key, text: '', endsAt }
     const ttlMs = this.#ttlOf(session, lifeMs)
-    // A new session may overwrite a tombstone, because `genid` may return the id of a destroyed session. That is safe
-    // only until the cookie is sent. After that, the tombstone may come from this client's logout.
-    const ifNew = 'req' in session && session.req?.res?.headersSent !== true ? 'always' : 'notDestroyed'
+    // A new session overwrites a tombstone, because the caller may reuse the id of a destroyed session. For a request,
+    // that is safe only until the cookie is sent. After that, the tombstone may come from this client's logout.
+    const mayHaveCookie = 'req' in session ? session.req?.res?.headersSent === true : isFrameworks
+    const ifNew = mayHaveCookie ? 'notDestroyed' : 'always'
     const condition = CONDITIONS[endsAt > -Infinity || isFromCookie(session, id) ? 'present' : ifNew]
-    const isUsed = [id, ...cookiesOf(session).map((value) => value.split('.', 1)[0])].some((one) =>
-      this.#returned.has(keyOf(one as string)),
-    )
+    const ids = [id, ...cookiesOf(session).map((value) => value.split('.', 1)[0] as string)]
+    const isUsed = isMark(session) || ids.some((one) => this.#returned.has(keyOf(one)))
     const argument = this.#map.encode(text)
     const createdAt = this.#createdAt.get(session)
     const operation = { type: OPERATIONS.save, condition, ttlMs, argument, prefix, isUsed, createdAt }
     this.#stored.set(session, saving)
     const isSaved = await this.#map.change(key, operation, this.#limits)
-    const isFrameworks = 'req' in session || session.isModified !== undefined
     if (isSaved && isFrameworks && this.#stored.get(session) === saving)
       this.#stored.set(session, { ...saving, text, endsAt: now + ttlMs - GRACE_MS - 1 })
     return isSaved
@@ -488,6 +522,12 @@ export class SessionStore extends Store {
     return this.#map.change(key, operation, this.#limits)
   }
 
+  /** Returns the stored state from which an object of the application was loaded, as a whole or in part. */
+  #originOf(session: object, key?: string): Stored | undefined {
+    const states = [this.#stored.get(session), ...Object.values(session).map((part) => this.#storedParts.get(part))]
+    return states.find((stored) => stored && stored.endsAt > -Infinity && stored.key === (key ?? stored.key))
+  }
+
   #storedFor(key: string, session: object): Stored | undefined {
     const stored = this.#stored.get(session)
     return stored?.key === key ? stored : undefined
@@ -496,7 +536,7 @@ export class SessionStore extends Store {
   /**
    * Returns how long a session should last from now, in milliseconds. With express-session, `maxAge` is preferred,
    * because a renewal does not update the stored `expires`. With Fastify, `expires` is used, because Fastify sets it
-   * for each request.
+   * for each request. So it is for an object that the application has made by itself.
    */
   #lifetimeOf(session: AnySession): number {
     const { cookie } = session
@@ -505,7 +545,8 @@ export class SessionStore extends Store {
     if (expiry === undefined) return maxAge ?? this.#ttlMs
     const leftMs = expiry - Date.now()
     if (leftMs < 0 && expiry < (this.#stored.get(session)?.cookieExpiry ?? -Infinity)) return 0 // the application has ended it
-    return maxAge === undefined || typeof session.isModified === 'function' ? leftMs : maxAge
+    const mayBeOutdated = 'req' in session || (session.isModified === undefined && this.#originOf(session))
+    return maxAge !== undefined && mayBeOutdated ? maxAge : leftMs
   }
 
   #ttlOf(session: AnySession, lifeMs: number): number {
@@ -566,6 +607,18 @@ function cookiesOf(session: AnySession): string[] {
 /** Returns the map key for a session id. An application that calls the store directly may pass a number as the id. */
 function keyOf(id: string | number): string {
   return fitKey(String(id))
+}
+
+/**
+ * Returns whether an entry only marks its id, as express-openid-connect's entry for a provider's logout does. No flood of
+ * guests may evict it before it is read. A framework's session has `originalMaxAge`, even if it is empty.
+ */
+function isMark(session: AnySession): boolean {
+  return isObject(session.cookie) && !('originalMaxAge' in session.cookie) && Object.keys(session).length === 1
+}
+
+function isObject(value: unknown): value is object {
+  return typeof value === 'object' && value !== null
 }
 
 function nothing(): void {}

@@ -8,6 +8,7 @@ import express from 'express'
 import session from 'express-session'
 import fastify from 'fastify'
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
+import { withCookieSent } from '../../../../../test/features/sharded-map/sessions.ts'
 import { hideField } from '../../../../../test/support/hide-field.ts'
 import { createNode } from '../../index.ts'
 import { shardedMap } from '../../plugins.ts'
@@ -65,15 +66,17 @@ describe('with express-session', () => {
     const headers = { cookie: `connect.sid=${encodeURIComponent(`s:late.${signature}`)}` }
     const logout = await fetch(`http://127.0.0.1:${(server.address() as AddressInfo).port}`, { headers })
     expect(await logout.json(), 'whether a session has its request in `req`').toBe(true)
-    for (const id of ['late', 'other']) await store.set(id, { cookie: {} })
+    for (const id of ['late', 'other']) await store.set(id, withCookieSent({ cookie: {} }))
     expect([await store.get('late'), await store.get('other')]).toEqual([null, { cookie: {} }])
   })
 
-  it('does not undo a logout for a session without `req` that `generate` has not created', async () => {
-    const plain = { cookie: {} }
-    await store.set('plain', plain)
+  it('does not undo a logout for a loaded session without `req`, or a copy of it, but saves a new one', async () => {
+    await store.set('plain', { cookie: {} })
+    const loaded = (await store.get('plain')) as object
     await store.destroy('plain')
-    for (const one of [plain, { ...plain }]) await store.set('plain', one)
+    for (const one of [loaded, loaded, { ...loaded }]) await store.set('plain', one)
     expect(await store.get('plain')).toBeNull()
+    await store.set('plain', { cookie: {} })
+    expect(await store.get('plain')).toEqual({ cookie: {} })
   })
 })

@@ -7,6 +7,7 @@ import express from 'express'
 import session from 'express-session'
 import fastify from 'fastify'
 import { afterAll, describe, expect, it } from 'vitest'
+import { withCookieSent } from '../../../../../test/features/sharded-map/sessions.ts'
 import { deleteMapKey, describeRings, readMapKey } from '../../unstable-admin.ts'
 import { createNode } from '../../index.ts'
 import { shardedMap } from '../../plugins.ts'
@@ -213,7 +214,7 @@ it('keeps a session whose cookie ends with the browser, and lets no touch bring 
   expect((await map.getEntry('id'))?.ttlMs).toBeGreaterThan(HOUR_MS)
   await store.destroy('id')
   await store.touch('id', { cookie: { originalMaxAge: 500 } })
-  await store.set('id', { cookie: {} })
+  await store.set('id', withCookieSent({ cookie: {} }))
   expect(await store.get('id')).toBeNull()
 })
 
@@ -223,7 +224,7 @@ it.each([
   { side: 2, beforeMs: 1.1 * HOUR_MS, afterMs: 1.1 * HOUR_MS, maxAge: 24 * HOUR_MS },
 ])('keeps a logout through a partition, also on an owner without a store: %j', async (plan) => {
   const { side, beforeMs, afterMs, maxAge } = plan
-  const data = { user: 'asha', cookie: { originalMaxAge: maxAge } }
+  const data = () => withCookieSent({ user: 'asha', cookie: { originalMaxAge: maxAge } })
   const net = virtualNetwork({ seed: 1, plugins: [shardedMap()] })
   const nodes = await net.createCluster(3)
   const maps = nodes.map((member) => member.shardedMap('sessions', { requireQuorum: false }))
@@ -231,7 +232,7 @@ it.each([
   const [ending, saving] = [stores[side], stores[2 - side]] as [SessionStore, SessionStore]
   const ids = Array.from({ length: 30 }, (_, i) => `id-${i}`)
   const save = () =>
-    net.settle(Promise.all(ids.map((id) => promisify<string, object, void>(saving.set.bind(saving))(id, data))))
+    net.settle(Promise.all(ids.map((id) => promisify<string, object, void>(saving.set.bind(saving))(id, data()))))
   await net.settle(Promise.all(maps.map((map) => map.ready())))
   await save()
   net.partition(nodes.slice(0, 2), nodes.slice(2))
@@ -262,7 +263,7 @@ it('returns a promise if the callback is null', async () => {
 it('ends a session whose expiry is moved into the past, but not one that was only touched', async () => {
   const store = new SessionStore(node.shardedMap('expiry'))
   const load = async () => (await store.get('a')) as session.SessionData
-  await store.set('a', { cookie: { originalMaxAge: HOUR_MS, expires: new Date(1000) } })
+  await store.set('a', withCookieSent({ cookie: { originalMaxAge: HOUR_MS, expires: new Date(1000) } }))
   await store.set('a', await load())
   const loaded = await load()
   loaded.cookie.expires = new Date(0)
@@ -272,7 +273,7 @@ it('ends a session whose expiry is moved into the past, but not one that was onl
 
 it('gives a touched session the maxAge that it has left', async () => {
   const store = new SessionStore(node.shardedMap('touched'))
-  await store.set('a', { cookie: { originalMaxAge: HOUR_MS, expires: new Date(1000) } })
+  await store.set('a', withCookieSent({ cookie: { originalMaxAge: HOUR_MS, expires: new Date(1000) } }))
   const { cookie } = store.createSession({} as never, (await store.get('a')) as session.SessionData)
   expect(cookie.maxAge).toBeGreaterThan(HOUR_MS / 2)
   expect(cookie.originalMaxAge).toBe(HOUR_MS)
@@ -299,7 +300,7 @@ describe('compareAndSet', () => {
   it('lets a running request renew a session that has just expired, but not one that was ended or reported as gone', async () => {
     const net = virtualNetwork({ plugins: [shardedMap()] })
     const store = new SessionStore((await net.createNode()).shardedMap('sessions'))
-    await net.settle(Promise.all(['a', 'seen'].map((id) => store.set(id, expiring(-1)))))
+    await net.settle(Promise.all(['a', 'seen'].map((id) => store.set(id, withCookieSent(expiring(-1))))))
     await net.advance(10_000)
     expect(await net.settle(store.get('seen'))).toBeNull()
     await net.advance(10)

@@ -3,6 +3,7 @@ import { Waiters, type WaitOptions } from 'hearsay-common/io'
 import { packTraceContext, type TraceContext } from '../../core/trace-context.ts'
 import { DEFAULT_TIMEOUT_MS, emptyRing, NOT_JOINED, REQUESTS } from '../ring/index.ts'
 import type { RequestOptions } from '../rpc/index.ts'
+import { isAnnounced } from './announced-writes.ts'
 import type { Attempt, Connections, Ticket } from './connections.ts'
 import type { Holder } from './holder.ts'
 import type { MapService } from './map-service.ts'
@@ -32,8 +33,6 @@ export const MAX_TIMEOUT_MS: number = RESULT_MS / 2
 export const SLOW_MS = 150
 /** How long a call waits for its key to move to a new owner, before the call's fallback runs. */
 export const MOVING_MS = 1000
-/** How long a `peek` waits for this node's earlier writes of its key. */
-const ORDER_MS = 25
 /**
  * A new node may wait for a grace period before it starts a cluster. For this much longer, the node still counts as
  * starting. After that, a node without a cluster counts as cut off, and operations with `failsFast` fail at
@@ -230,9 +229,27 @@ export class MapClient {
       this.#queued++
     }
     if (call.hasEnded) return call.promise
+    if (isAnnounced(operation)) this.#announce(call, current)
     signal?.addEventListener('abort', (call.onAbort = () => this.#cancel(call, aborted(signal))))
     this.#review(call, call.startedAt)
     return call.promise
+  }
+
+  /**
+   * Tells the holders that a write is on its way, unless they have just been sent the write itself.
+   * @param ahead - The request behind which the call is queued. The next request takes over its slot.
+   */
+  #announce({ key, request }: Call, ahead: Request | undefined): void {
+    const { context, shards } = this.#holder
+    const { shard, slot, sequence } = request ?? (ahead as Request)
+    if (sequence === 0) return
+    const batch = { slot, sequence: sequence + Number(request === undefined), operations: [], isRetry: false }
+    const self = context.ownership.self.name
+    const isAtOwner = request?.attempts[0]?.member === self // it has already sent the change to the backups
+    for (const { name } of isAtOwner ? [] : (shards.view?.holdersOf(shard) ?? []))
+      if (name === self) this.#service.announce(key, batch, self)
+      else if (name !== request?.attempts[0]?.member)
+        this.#connections.notify(name, this.#service.name, key, encodeBatch(batch))
   }
 
   /**
@@ -264,20 +281,14 @@ export class MapClient {
         call.fallback = undefined
         fallback.run()
       }
-    } else if (isRead(operation)) waitMs = Math.min(waitMs, this.#hurry(call, ageMs))
+    } else if (isRead(operation)) waitMs = Math.min(waitMs, this.#hurry(call))
     if (call.hasEnded) return
     call.timer = this.#connections.setTimer(waitMs, () => this.#review(call, this.#holder.context.host.now()))
   }
 
   /** Sends a read to another holder if the holders asked so far are slow. Returns the delay until the next check. */
-  #hurry(call: Call, ageMs: number): number {
-    if (call.request === undefined) {
-      if (!isPeek(call.operation)) return SLOW_MS
-      if (ageMs < ORDER_MS) return ORDER_MS - ageMs
-      this.#dequeue(call)
-      this.#send(new Request([[call]], undefined), false)
-    }
-    const request = call.request as unknown as Request
+  #hurry({ request }: Call): number {
+    if (request === undefined) return SLOW_MS
     const leftMs = (): number =>
       request.attempts.reduce((max, { member }) => Math.max(max, SLOW_MS - this.#connections.silentMs(member)), 0)
     if (!request.hasEnded && request.timer === 0 && leftMs() === 0) this.#dispatch(request)

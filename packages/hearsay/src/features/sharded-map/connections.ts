@@ -120,6 +120,14 @@ export class Connections {
     return id
   }
 
+  /** Sends a request that gets no reply. */
+  notify(member: string, map: string, key: string, batch: Uint8Array): void {
+    const connection = this.#byName.get(member) ?? this.#open(this.#mounted.peers.peerOf(member))
+    if (connection === undefined || connection.queuedBytes > MAX_QUEUED_BYTES.send) return
+    const request = { id: 0, map, key, trace: '', needsMerge: false, batch }
+    this.#messageFor(connection, key.length + batch.length).requests.push(request)
+  }
+
   /** Ignores the reply to a request. The request may still run. */
   cancel(member: string, ticket: Ticket): void {
     this.#byName.get(member)?.attempts.delete(ticket)

@@ -142,7 +142,7 @@ export class Counters {
     const known = this.#table.get(key, at)
     const isFresh = known !== undefined && at - known.at < this.#client.silentMs(shardOf(key)) + BACKUP_LAG_MS
     try {
-      const reader = new ByteReader(await this.#client.run(key, plain(OPERATIONS.peek), ASK_BACKUP))
+      const reader = new ByteReader((await this.#client.run(key, plain(OPERATIONS.peek), ASK_BACKUP)).subarray(1))
       if (!reader.isAtEnd) reader.integer('a version')
       const count = reader.isAtEnd ? undefined : this.#service.decodeCount(at + readTtl(reader), reader.rest())
       if (!isFresh || count?.isBlocked === true || (count?.value ?? -Infinity) > known.value) this.#set(key, count)

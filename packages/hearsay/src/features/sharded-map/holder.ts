@@ -1,4 +1,4 @@
-import { errorMessage } from 'hearsay-common'
+import { badOption, errorMessage } from 'hearsay-common'
 import { fileError, type ReadyCheck, type WaitOptions } from 'hearsay-common/io'
 import { OUTAGE_MS } from '../../core/outage.ts'
 import type { ViewRegister } from '../../core/ports.ts'
@@ -117,6 +117,17 @@ export class Holder extends BaseRing<ShardedMapEvents> {
 
   get #isOpening(): boolean {
     return this.#disk === 'opening' || this.#disk === 'full'
+  }
+
+  /**
+   * Records that a store keeps evictable entries in the map. Sessions and cached values look alike, so a cache would
+   * displace sessions, and the session store would list and clear cached values.
+   * @throws {HearsayError} `ERR_BAD_OPTION`
+   */
+  claim(purpose: 'sessions' | 'cache'): void {
+    if ((this.purpose ??= purpose) === purpose) return
+    const problem = `${this.context.settings.subject} cannot hold both sessions and a Keyv store with "evict: true"`
+    throw badOption(`${problem}: open a second map for one of them`)
   }
 
   onEvent(event: ReplicationEvent): void {

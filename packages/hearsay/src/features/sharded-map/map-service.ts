@@ -2,13 +2,22 @@ import { badOption, type ByteReader, encodeUtf8, HearsayError } from 'hearsay-co
 import type { TraceContext } from '../../core/trace-context.ts'
 import { type Codec, decodeValue, encodeValue } from '../../plugin-api/codec.ts'
 import { HANDLERS, writerFor } from '../ring/index.ts'
+import { AnnouncedWrites } from './announced-writes.ts'
 import { applyCount, type Count, encodeSum, encodeTotal, RecentCounts } from './count.ts'
 import { CountEviction } from './count-eviction.ts'
 import type { Holder } from './holder.ts'
 import { checkRoom, crowdedKeys } from './memory.ts'
 import type { LocalShard, ReplicatedShards } from './protocol/replicated-shards.ts'
 import type { Reply } from './protocol/requests.ts'
-import { type Dot, Entry, MAX_RESULT_BYTES, RESULT_MS, type Stamp, USES } from './protocol/shard-copy.ts'
+import {
+  type Dot,
+  Entry,
+  MAX_KEY_LENGTH,
+  MAX_RESULT_BYTES,
+  RESULT_MS,
+  type Stamp,
+  USES,
+} from './protocol/shard-copy.ts'
 import { SHARD_COUNT, shardOf } from './protocol/shards.ts'
 import {
   type Batch,
@@ -55,6 +64,7 @@ export class MapService {
   readonly #shards: ReplicatedShards
   readonly #valueName: string
   readonly #countEviction: CountEviction
+  readonly #announced: AnnouncedWrites
   /**
    * The time at which each count was recently set or reset, on the clock that the members share. If a member reports
    * requests that it counted locally before that time, they are ignored.
@@ -74,6 +84,7 @@ export class MapService {
     this.#holder = holder
     this.#shards = holder.shards
     this.#valueName = `a value of ${this.subject}`
+    this.#announced = new AnnouncedWrites(holder)
     this.#countEviction = new CountEviction(holder, (entry) => {
       try {
         return this.#countOf(entry, this.#now)
@@ -92,7 +103,9 @@ export class MapService {
   /** Answers a read from this node's own copy. Returns undefined if the read must be sent as a request instead. */
   readAtOnce(key: string, operation: Operation): Uint8Array | undefined {
     const id = shardOf(key)
-    return this.needsOwner(id, key, operation) ? undefined : this.#read(id, key, operation)
+    return this.needsOwner(id, key, operation) || this.#announced.isAwaited(key)
+      ? undefined
+      : this.#read(id, key, operation)
   }
 
   /**
@@ -132,7 +145,7 @@ export class MapService {
     throw badOption(`cannot increment a key of ${this.subject}, because its value is not a number`)
   }
 
-  /** Serves a request. Returns the reply if it is ready at once, and otherwise passes it to `later`. */
+  /** Serves a request. Returns the reply if it is ready at once, and otherwise passes it to `later`. An announcement has none. */
   serve(
     key: string,
     batch: Batch,
@@ -140,6 +153,8 @@ export class MapService {
     traceContext: TraceContext | undefined,
     later: (reply: Reply) => void,
   ): Reply | undefined {
+    if (batch.operations.length === 0) return void this.announce(key, batch, from)
+    if (batch.sequence === 0 && this.#announced.isAwaited(key)) return RETRY
     if (!HANDLERS.hasSubscribers) return this.#serve(key, batch, later)
     const run = (): Promise<Reply> =>
       new Promise((resolve) => {
@@ -149,6 +164,11 @@ export class MapService {
     const { node, ownership } = this.#holder.context
     const traced = { node, ring: ownership.ring, key: '', from, traceContext }
     return void HANDLERS.trace(traced, run).then(later, () => later(INTERRUPTED))
+  }
+
+  /** See {@link AnnouncedWrites}. */
+  announce(key: string, batch: Batch, from: string): void {
+    if (key.length <= MAX_KEY_LENGTH) this.#announced.add(key, batch, from)
   }
 
   #serve(key: string, batch: Batch, later: (reply: Reply) => void): Reply | undefined {
@@ -180,6 +200,7 @@ export class MapService {
     const body =
       recorded ?? (sequence === 0 ? this.#removeExpired(key, shard) : this.#run(key, shard, batch, isLazyBatch))
     const reply = { status: STATUSES.served, body }
+    this.#announced.onServed(key, batch)
     if (operations.some(({ type }) => type === OPERATIONS.use)) shards.onRead(id, key)
     this.#holder.context.counters.served++
     if (isLazyBatch || !shard.hasPending) return reply
@@ -389,7 +410,7 @@ export class MapService {
   #describe(entry: Entry | undefined, now: number, { type }: Pick<Operation, 'type'>): Uint8Array {
     if (entry === undefined || entry.isTombstone) return NOTHING
     const writer = writerFor()
-    if (type === OPERATIONS.use) writer.byte(Number(entry.use === USES.unused))
+    if (type === OPERATIONS.use || type === OPERATIONS.peek) writer.byte(entry.use)
     writer.integer(entry.version)
     writeTtl(writer, entry.expiresAt - now)
     if (type !== OPERATIONS.inspect) entry.writeValue(writer)

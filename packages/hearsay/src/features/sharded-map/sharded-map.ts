@@ -28,7 +28,7 @@ import { type CountLimits, Counters } from './counters.ts'
 import type { Holder } from './holder.ts'
 import type { MapService } from './map-service.ts'
 import { tooLarge } from './memory.ts'
-import { MAX_COPIED_BYTES } from './protocol/shard-copy.ts'
+import { MAX_COPIED_BYTES, USES } from './protocol/shard-copy.ts'
 import { SHARD_COUNT, shardOf } from './protocol/shards.ts'
 import {
   CONDITIONS,
@@ -137,12 +137,16 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     key: string,
     options: CallOptions,
     isUse: boolean,
-  ): Promise<(ShardedMapEntry<T> & { readonly isFirstUse: boolean }) | undefined> {
+  ): Promise<(ShardedMapEntry<T> & { readonly isFirstUse: boolean; readonly isEvictable: boolean }) | undefined> {
     this.assertOpen()
     const running = this.#client.run(key, isUse ? USE : PEEK, options)
     const response = running instanceof Uint8Array ? running : await running
-    const entry = this.#readEntry(response.subarray(Number(isUse)))
-    return entry && Object.assign(entry, { isFirstUse: isUse && response[0] === 1 })
+    const entry = this.#readEntry(response.subarray(1))
+    const isUnused = response[0] === USES.unused
+    return (
+      entry &&
+      Object.assign(entry, { isFirstUse: isUse && isUnused, isEvictable: isUnused || response[0] === USES.used })
+    )
   }
 
   /** @internal Runs a write on a valid key, and resolves with whether its condition has held. */

@@ -110,7 +110,10 @@ export interface Operation {
   readonly deadline?: number | undefined
 }
 
-/** The operations of one request: a single read, or a list that starts with a write. */
+/**
+ * The operations of one request: a single read, or a list that starts with a write. An empty list announces the request
+ * with that slot and sequence number.
+ */
 export interface Batch {
   /**
    * `slot` and `sequence` together identify a request that writes, so that the owner can recognize a retry. Both are 0
@@ -168,9 +171,9 @@ export function readBatch(from: ByteReader): Batch {
   const slot = from.integer('a slot')
   const isRetry = from.integer('a flag', 0, 1) === 1
   const operations: Operation[] = []
-  for (let left = from.integer('the number of operations', 1, MAX_BATCH); left > 0; left--)
+  for (let left = from.integer('the number of operations', 0, MAX_BATCH); left > 0; left--)
     operations.push(readOperation(from))
-  if (isRead(operations[0] as Operation)) from.fail('only a write has a sequence number')
+  if (operations[0] !== undefined && isRead(operations[0])) from.fail('only a write has a sequence number')
   return { slot, sequence, operations, isRetry }
 }
 

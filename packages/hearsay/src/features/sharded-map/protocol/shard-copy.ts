@@ -23,7 +23,7 @@ const ENTRY_BYTES = 200
 /** The approximate memory that a shard needs besides its entries, once it has at least one value. */
 export const INDEX_BYTES = 550
 /** The longest key that is accepted from another member, in UTF-16 code units. */
-const MAX_KEY_LENGTH = 1024
+export const MAX_KEY_LENGTH = 1024
 /** A version vector keeps this many recent writers, and also every writer of an entry that still exists. */
 const RECENT_WRITERS = 8
 /** Values up to this size are kept as strings, which need a third of the memory of a small `Uint8Array`. */
