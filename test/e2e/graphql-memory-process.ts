@@ -27,7 +27,7 @@ await respondToParent(async () => {
       await engine.publish('x', { text: `event ${i}` })
       await shortLived.return()
     }
-    await net.sleep(3000)
+    await net.sleep(11_000) // until the abandoned iterator counts as stalled
   }
 
   await net.settle(round(0))

@@ -46,12 +46,13 @@ describe('HearsayPubSub', () => {
   })
 
   it('gives local and remote subscribers equal values, and rejects unsupported ones at publish', async () => {
-    const { net, remote, local } = await twoEngines()
+    const { net, b, remote, local } = await twoEngines()
     const received = Promise.all([local, remote].map((engine) => take(engine.asyncIterableIterator('x'), 2)))
-    await expect(local.publish('x', { link: new URL('https://example.com') })).rejects.toMatchObject({
-      code: 'ERR_NOT_PLAIN',
-    })
+    const strict = new HearsayPubSub(b, { codec: 'structured' })
+    await expect(strict.publish('x', new URL('https://example.com'))).rejects.toMatchObject({ code: 'ERR_NOT_PLAIN' })
     await expect(local.publish('x', new Uint8Array(17e6))).rejects.toMatchObject({ code: 'ERR_TOO_LARGE' })
+    const endless = { toJSON: (): unknown => [{ ...endless }] }
+    await expect(local.publish('x', endless)).rejects.toMatchObject({ code: 'ERR_TOO_LARGE' })
     const payload = { at: new Date(5), id: 7n, seen: new Set(['a']) }
     const expected = [structuredClone(payload), undefined]
     await local.publish('x', payload)
@@ -102,6 +103,23 @@ describe('HearsayPubSub', () => {
     expect((await slow.next()).done).toBe(true)
   })
 
+  it.each([
+    ['has not been read for 10 seconds', 1100, 1, 10_000],
+    ['is 64 MiB behind', 9, 8 << 20, 0],
+  ])('fails an iterator that %s', async (_, count, bytes, pauseMs) => {
+    const { net, local } = await twoEngines()
+    const iterator = local.asyncIterableIterator('x')
+    void iterator.next()
+    for (let i = 0; i < count; i++) await net.settle(local.publish('x', new Uint8Array(bytes)))
+    await net.advance(pauseMs + 1)
+    expect(local.triggerCount).toBe(1)
+    await net.settle(local.publish('x', 'too much'))
+    await net.advance(1)
+    expect(local.triggerCount).toBe(0)
+    for (let i = 1; i < count; i++) await iterator.next()
+    await expect(iterator.next()).rejects.toMatchObject({ code: 'ERR_MISSED_MESSAGES' })
+  })
+
   it('drops the oldest payloads and emits gaps with onGap: continue', async () => {
     const { net, remote, local } = await twoEngines({ limit: 2, onGap: 'continue' })
     const gaps: unknown[] = []
@@ -113,8 +131,8 @@ describe('HearsayPubSub', () => {
     expect([await take(slow, 2), gaps]).toEqual([[2, 3], [['slow', 'x']]])
   })
 
-  it('fails a GraphQL subscription that lost events in a partition, and serves a new one', async () => {
-    const { net, a, b, remote, local } = await twoEngines()
+  it('fails a GraphQL subscription that lost events in a partition, with onGap: throw', async () => {
+    const { net, a, b, remote, local } = await twoEngines({ onGap: 'throw' })
     const results = await subscribeToCount(() => local.asyncIterableIterator('x'))
     const failure = results.next().catch((error: unknown) => error)
     await net.advance(1000)
@@ -129,7 +147,7 @@ describe('HearsayPubSub', () => {
   })
 
   it('reports an undecodable payload to the subscribers of its trigger only', async () => {
-    const { net, a, local } = await twoEngines({ codec: 'json' })
+    const { net, a, local } = await twoEngines({ codec: 'json', onGap: 'throw' })
     const failure = local
       .asyncIterableIterator('x')
       .next()
@@ -169,10 +187,10 @@ describe('HearsayPubSub', () => {
     const calls = [
       ...options.map((each) => () => new HearsayPubSub(a, each as never)),
       () => new HearsayPubSub(Promise.resolve(a) as never),
-      () => local.publish(1 as never, 1),
+      () => local.publish({} as never, 1),
       () => local.subscribe('x', undefined as never),
       () => local.subscribe(undefined as never, () => {}),
-      () => local.asyncIterableIterator([1] as never),
+      () => local.asyncIterableIterator([null] as never),
     ]
     for (const call of calls) await expect(async () => call()).rejects.toMatchObject({ code: 'ERR_BAD_OPTION' })
   })
@@ -184,7 +202,7 @@ describe('a member that is cut off before its first event', () => {
     const a = await net.createNode({ name: 'a' })
     const b = await net.createNode({ name: 'b', join: 'a' })
     const publisher = new HearsayPubSub(a)
-    const subscriber = new HearsayPubSub(b)
+    const subscriber = new HearsayPubSub(b, { onGap: 'throw' })
     const next = subscriber.asyncIterableIterator('t').next()
     await net.advance(2000)
     net.partition([a], [b])

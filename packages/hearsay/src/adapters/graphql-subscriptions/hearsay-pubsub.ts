@@ -1,24 +1,41 @@
 import type { PubSubEngine } from 'graphql-subscriptions'
-import { badOption, checkOptions, checkString, choices, HearsayError, isUint8Array, numbers } from 'hearsay-common'
+import {
+  badOption,
+  checkOptions,
+  checkString,
+  choices,
+  HearsayError,
+  isUint8Array,
+  numbers,
+  type WarningCode,
+  WarningRateLimiter,
+} from 'hearsay-common'
 import { bindContext, ContextEmitter, detached, safely } from 'hearsay-common/io'
 import type { TopicsApi, Topic, TopicGap, TopicMessage } from '../../features/topics/index.ts'
 import { checkNode } from '../../plugin-api/check-node.ts'
 import { type Codec, CODEC, type CodecOption, encodeValue, resolveCodec } from '../../plugin-api/codec.ts'
 import { decodeStructured, encodeStructured } from '../../plugin-api/structured-codec.ts'
-import { TriggerIterator } from './trigger-iterator.ts'
+import { PAYLOAD_CODEC } from './payload-codec.ts'
+import { type Delivery, TriggerIterator } from './trigger-iterator.ts'
 
 /** Options for {@link HearsayPubSub}. */
 export interface HearsayPubSubOptions {
   /** The topic that carries all triggers of this engine. Default: `'graphql-subscriptions'`. */
   readonly topic?: string | undefined
-  /** Encodes payloads. Default: `'structured'`, which keeps `Date`s and rejects class instances. */
+  /**
+   * Encodes payloads. The default keeps what `'structured'` keeps, and also circular references. A class instance
+   * arrives as the result of its `toJSON()`, or else as a plain object with its fields and getters.
+   */
   readonly codec?: CodecOption | undefined
-  /** The maximum number of unread payloads per iterator. Default: 1024. */
+  /**
+   * The maximum number of unread payloads per iterator. By default, an iterator can fall 64 MiB behind, but only 1,024
+   * payloads if it has not been read for 10 seconds.
+   */
   readonly limit?: number | undefined
   /**
-   * What an iterator does when it detects a possible gap in the payloads. With `'throw'` (default), it unsubscribes and
-   * throws `ERR_MISSED_MESSAGES`, so that the client can subscribe again. With `'continue'`, it skips the missed
-   * payloads.
+   * What an iterator does when it may have missed payloads. With `'throw'`, it unsubscribes and throws
+   * `ERR_MISSED_MESSAGES`, so that the client can subscribe again. With `'continue'`, it skips the missed payloads. By
+   * default, it throws only if its own buffer overflows.
    */
   readonly onGap?: 'throw' | 'continue' | undefined
 }
@@ -27,7 +44,7 @@ export interface HearsayPubSubOptions {
 export interface HearsayPubSubEvents {
   /**
    * Emitted when subscribers of `trigger` may have missed payloads. If `trigger` is undefined, all triggers are
-   * affected.
+   * affected. Without a listener and without the option `onGap`, a process warning is emitted instead.
    */
   gap: [gap: TopicGap, trigger: string | undefined]
 }
@@ -35,8 +52,13 @@ export interface HearsayPubSubEvents {
 interface Subscriber {
   readonly triggers: readonly string[]
   readonly iterator?: TriggerIterator
-  deliver(payload: unknown, trigger: string): void
+  deliver(delivery: Delivery, trigger: string): void
 }
+
+/** The type of `asyncIterableIterator`, which `PubSubEngine` lacks before graphql-subscriptions 3. */
+type IteratorFactory = PubSubEngine extends { asyncIterableIterator: infer Method }
+  ? Method
+  : <T>(triggers: string | readonly string[]) => AsyncIterableIterator<T>
 
 /**
  * How many microtasks a delivery waits if the iterator's buffer is full. The wait lets graphql-js catch up: it needs
@@ -79,8 +101,9 @@ export class HearsayPubSub<Events extends object = Record<string, unknown>>
   readonly #openTopic: () => Topic<Envelope>
   readonly #publisher: Topic<Envelope>
   readonly #codec: Codec<unknown>
-  readonly #limit: number
-  readonly #throwsOnGap: boolean
+  readonly #limit: number | undefined
+  readonly #onGap: HearsayPubSubOptions['onGap']
+  readonly #warnings = new WarningRateLimiter(Date.now)
   readonly #byId = new Map<number, Subscriber>()
   readonly #byTrigger = new Map<string | null, Set<Subscriber>>()
   /**
@@ -95,10 +118,10 @@ export class HearsayPubSub<Events extends object = Record<string, unknown>>
     super()
     checkNode(node)
     checkOptions(options, { topic: 'string', codec: CODEC, limit: numbers(1), onGap: choices('throw', 'continue') })
-    const { topic = 'graphql-subscriptions', codec = 'structured', limit = 1024, onGap = 'throw' } = options
-    this.#codec = resolveCodec(codec)
+    const { topic = 'graphql-subscriptions', codec, limit, onGap } = options
+    this.#codec = codec === undefined ? PAYLOAD_CODEC : resolveCodec(codec)
     this.#limit = limit
-    this.#throwsOnGap = onGap === 'throw'
+    this.#onGap = onGap
     this.#openTopic = () => node.topic(topic, { codec: ENVELOPE })
     this.#publisher = this.#openTopic()
     // Members report a gap only for a publisher that they have heard of. This fails only if the node is leaving.
@@ -112,13 +135,18 @@ export class HearsayPubSub<Events extends object = Record<string, unknown>>
 
   /**
    * Publishes a payload, and resolves once it is queued for sending. Both local and remote subscribers get a decoded
-   * copy.
+   * copy. A failure is also emitted as a process warning, and is never an unhandled rejection, because applications
+   * often do not await `PubSub.publish()`.
    *
    * @throws {HearsayError} `ERR_NOT_PLAIN` or `ERR_BAD_OPTION` if the codec rejects the payload; `ERR_TOO_LARGE` if the
    *   payload exceeds 16 MiB; `ERR_CLOSED`. Nothing is delivered in these cases.
    */
-  async publish<K extends keyof Events & string>(trigger: K, payload: Events[K]): Promise<void> {
-    await this.#publisher.publish([checkString('a trigger', trigger), encodeValue(this.#codec, payload)])
+  publish<K extends keyof Events & string>(trigger: K, payload: Events[K]): Promise<void> {
+    const publishing = (async (): Promise<void> => {
+      await this.#publisher.publish([triggerName(trigger), encodeValue(this.#codec, payload)])
+    })()
+    publishing.catch(({ code, message }: HearsayError) => this.#warn(code, `an event was not published: ${message}`))
+    return publishing
   }
 
   /**
@@ -133,8 +161,8 @@ export class HearsayPubSub<Events extends object = Record<string, unknown>>
     onMessage: (payload: Events[K]) => void,
   ): Promise<number> {
     if (typeof onMessage !== 'function') throw badOption('onMessage must be a function')
-    const deliver = bindContext((payload: unknown): void => safely(() => onMessage(payload as Events[K])))
-    return this.#add({ triggers: [checkString('a trigger', trigger)], deliver })
+    const deliver = bindContext(({ payload }: Delivery): void => safely(() => onMessage(payload as Events[K])))
+    return this.#add({ triggers: [triggerName(trigger)], deliver })
   }
 
   /** Ends a subscription. An unknown id is ignored. */
@@ -154,15 +182,15 @@ export class HearsayPubSub<Events extends object = Record<string, unknown>>
 
   /**
    * Returns an iterator over the payloads of one or more triggers. It subscribes on its first `next()`, unsubscribes on
-   * `return()`, and ends when the node closes. `next()` rejects with `ERR_MISSED_MESSAGES` after a gap (see `onGap`).
+   * `return()`, and ends when the node closes. `next()` can reject with `ERR_MISSED_MESSAGES` (see `onGap`).
    *
-   * @throws {HearsayError} `ERR_BAD_OPTION` if a trigger is not a string.
+   * @throws {HearsayError} `ERR_BAD_OPTION` if a trigger is not a string, a number or an id with its own `toString()`.
    */
-  readonly asyncIterableIterator: PubSubEngine['asyncIterableIterator'] = (names) => {
-    const triggers = [names].flat().map((name) => checkString('a trigger', name))
-    const deliver = (payload: unknown, trigger: string): void => {
-      if (iterator.length >= this.#limit) this.#report(this.#gap('slow'), trigger, [{ iterator }])
-      iterator.push({ payload })
+  readonly asyncIterableIterator: IteratorFactory = (names) => {
+    const triggers = [names].flat().map(triggerName)
+    const deliver = (delivery: Delivery, trigger: string): void => {
+      if (iterator.isFull(delivery.at)) this.#report(this.#gap('slow'), trigger, [{ iterator }])
+      iterator.push(delivery)
     }
     const iterator: TriggerIterator = new TriggerIterator(this.#limit, () => {
       const id = this.#add({ triggers, iterator, deliver })
@@ -171,7 +199,7 @@ export class HearsayPubSub<Events extends object = Record<string, unknown>>
     return iterator.payloads() as never // the declared type is a class with private fields
   }
 
-  /** The name of {@link asyncIterableIterator} in graphql-subscriptions 2. */
+  /** The name of {@link asyncIterableIterator} in graphql-subscriptions 1 and 2. */
   asyncIterator<T>(triggers: string | readonly string[]): AsyncIterableIterator<T> {
     return this.asyncIterableIterator<T>(triggers)
   }
@@ -193,7 +221,7 @@ export class HearsayPubSub<Events extends object = Record<string, unknown>>
 
   async #receive(topic: Topic<Envelope>): Promise<void> {
     for await (const message of topic.messages({ limit: Number.POSITIVE_INFINITY })) {
-      for (let i = 0; i < GRACE_MICROTASKS && this.#hasFullIterator(message.value[0]); i++) await Promise.resolve()
+      for (let i = 0; i < GRACE_MICROTASKS && this.#hasFullIterator(message); i++) await Promise.resolve()
       if (this.#receiver === topic) this.#deliver(message)
     }
     if (this.#receiver !== topic) return
@@ -203,13 +231,12 @@ export class HearsayPubSub<Events extends object = Record<string, unknown>>
     }
   }
 
-  #hasFullIterator(trigger: string | null): boolean {
-    for (const { iterator } of this.#byTrigger.get(trigger) ?? [])
-      if ((iterator?.length ?? 0) >= this.#limit) return true
+  #hasFullIterator({ value: [trigger], at }: TopicMessage<Envelope>): boolean {
+    for (const { iterator } of this.#byTrigger.get(trigger) ?? []) if (iterator?.isFull(at) === true) return true
     return false
   }
 
-  #deliver({ value: [trigger, bytes], from, sequence }: TopicMessage<Envelope>): void {
+  #deliver({ value: [trigger, bytes], from, sequence, at }: TopicMessage<Envelope>): void {
     const subscribers = this.#byTrigger.get(trigger)
     if (subscribers === undefined || trigger === null) return
     let payload: unknown
@@ -218,7 +245,8 @@ export class HearsayPubSub<Events extends object = Record<string, unknown>>
     } catch (error) {
       return this.#report({ ...this.#gap('undecodable'), from, sequence, error }, trigger, subscribers)
     }
-    for (const subscriber of [...subscribers]) if (subscribers.has(subscriber)) subscriber.deliver(payload, trigger)
+    const delivery = { payload, size: bytes.length, at }
+    for (const subscriber of [...subscribers]) if (subscribers.has(subscriber)) subscriber.deliver(delivery, trigger)
   }
 
   #gap(reason: TopicGap['reason']): TopicGap {
@@ -226,11 +254,29 @@ export class HearsayPubSub<Events extends object = Record<string, unknown>>
   }
 
   #report(gap: TopicGap, trigger: string | undefined, affected: Iterable<Pick<Subscriber, 'iterator'>>): void {
-    if (this.#throwsOnGap) {
+    // By default, another server's fault ends no subscription: clients such as graphql-ws do not subscribe again.
+    if (this.#onGap === 'throw' || (this.#onGap === undefined && gap.reason === 'slow')) {
       const message = `the subscription may have missed events (${gap.reason}): subscribe again, and reload the data`
       const error = new HearsayError('ERR_MISSED_MESSAGES', message, { cause: gap })
       for (const { iterator } of affected) iterator?.fail(error)
     }
+    if (this.#onGap === undefined && this.listenerCount('gap') === 0)
+      this.#warn('ERR_MISSED_MESSAGES', `subscribers may have missed events (${gap.reason}); see the event "gap"`)
     safely(() => this.emit('gap', gap, trigger))
   }
+
+  #warn(code: WarningCode, message: string): void {
+    if (this.#warnings.allows({ code, message })) process.emitWarning(`GraphQL: ${message}`, 'HearsayWarning', code)
+  }
+}
+
+/**
+ * Converts a numeric enum or an id to a string, as `PubSub` does. It refuses `undefined` and plain objects, because all
+ * users would then share one trigger.
+ */
+function triggerName(trigger: unknown): string {
+  const isId =
+    typeof trigger === 'object' && (trigger?.toString ?? Object.prototype.toString) !== Object.prototype.toString
+  const isNumber = typeof trigger === 'number' || typeof trigger === 'bigint'
+  return isId || isNumber ? String(trigger) : checkString('a trigger', trigger as string)
 }
