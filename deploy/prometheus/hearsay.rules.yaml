@@ -11,7 +11,7 @@ groups:
           action: 'List them with hearsay members --status failed, or find them in the logs. Restart them, or remove those that will not return, with hearsay remove or node.remove(). Otherwise they are removed after 24 hours.'
 
       - alert: HearsayMembersDisagree
-        expr: max by (job) (hearsay_view_digest) != min by (job) (hearsay_view_digest)
+        expr: max by (job) (hearsay_view_digest) != min by (job) (hearsay_view_digest >= 0)
         for: 5m
         labels: { severity: critical }
         annotations:
@@ -118,7 +118,7 @@ groups:
           action: 'Run systemctl status hearsay on that host. If all agents are down, follow the runbook for a datacenter.'
 
       - alert: HearsayServiceDown
-        expr: min by (job, service) (hearsay_service_critical_ratio) == 1
+        expr: min by (job, service) (hearsay_service_critical_ratio > 0) == 1
         for: 5m
         labels: { severity: critical }
         annotations:
@@ -126,7 +126,7 @@ groups:
           action: 'Run hearsay checks --service {{ $labels.service }} to see why each instance fails.'
 
       - alert: HearsayServiceDegraded
-        expr: min by (job, service) (hearsay_service_critical_ratio) >= 0.3 < 1
+        expr: min by (job, service) (hearsay_service_critical_ratio > 0) >= 0.3 < 1
         for: 10m
         labels: { severity: warning }
         annotations:

@@ -48,7 +48,7 @@ describe.each([promClient, openTelemetry])('$name', (create) => {
     await net.advance(5000)
     expect(await scrape()).toMatchObject({ [alive('a')]: 1, [alive('b')]: 2 })
     await net.settle(Promise.all([a.close(), b.close()]))
-    expect((await scrape())[alive('a')] ?? Number.NaN).toBeNaN()
+    expect((await scrape())[alive('a')]).toBe(create === promClient ? undefined : 0)
     await virtualNetwork({ plugins: [plugin] }).createNode({ name: 'b' })
     expect(await scrape()).toMatchObject({ [alive('b')]: 1, [alive('c')]: 2 })
   })

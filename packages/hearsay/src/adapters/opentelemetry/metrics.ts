@@ -23,6 +23,22 @@ export interface MetricObservations {
   observe(instrument: object, value: number, attributes: MetricLabels): void
 }
 
+/**
+ * What a gauge reports after its series has ended, if 0 would look like a fault. The SDK exports the last value of a
+ * series forever, which would keep the alert for a resolved fault firing. NaN cannot mark the end: it is `null` in
+ * OTLP's JSON, for which receivers refuse the whole export.
+ */
+const FINAL_VALUES: Readonly<Record<string, number | 'last'>> = {
+  hearsay_cache_confirmed: -1,
+  hearsay_federation_up: -1,
+  hearsay_federation_gateways: -1,
+  hearsay_may_write: -1,
+  hearsay_ring_owners: -1,
+  hearsay_view_digest: -1,
+  hearsay_certificate_expiry_timestamp_seconds: 'last',
+  hearsay_https_certificate_expiry_timestamp_seconds: 'last',
+}
+
 /** Exports a node's metrics to a meter while the node is open. */
 export function exportMetrics(context: PluginContext, meter: OpenTelemetryMeter): void {
   exportNode(context, meter, (metrics, isFirstNode) => isFirstNode && observeMetrics(meter, metrics))
@@ -38,29 +54,34 @@ export function exportMetrics(context: PluginContext, meter: OpenTelemetryMeter)
  */
 export function observeMetrics(meter: OpenTelemetryMeter, metrics: readonly Metric[]): () => void {
   const instruments: object[] = []
+  let isStopped = false
   const collectors = metrics.map((metric) => {
-    if (metric.type === 'histogram') return histogramCollector(meter, metric)
+    if (metric.type === 'histogram') {
+      const copy = histogramCollector(meter, metric)
+      return () => void (isStopped || copy())
+    }
     const { name, help: description, type } = metric
     const instrument = meter[type === 'gauge' ? 'createObservableGauge' : 'createObservableCounter'](name, {
       description,
     })
     instruments.push(instrument)
+    const finalValue = type === 'counter' ? 'last' : (FINAL_VALUES[name] ?? 0)
     let previous = new Map<string, MetricLabels>()
     return (result: MetricObservations) => {
-      const series = metric.read()
+      const series = isStopped ? [] : metric.read().filter(([, value]) => Number.isFinite(value))
       for (const [labels, value] of series) result.observe(instrument, value, labels)
-      if (type === 'counter') return
-      // The SDK exports the last value of a series forever, which would keep the alert for a resolved fault firing.
+      if (finalValue === 'last') return
       const current = new Map(series.map(([labels]) => [JSON.stringify(labels), labels]))
-      for (const [key, labels] of previous) if (!current.has(key)) result.observe(instrument, Number.NaN, labels)
+      for (const [key, labels] of previous) if (!current.has(key)) result.observe(instrument, finalValue, labels)
       previous = current
     }
   })
   const collect = (result: MetricObservations): void => {
     for (const collector of collectors) collector(result)
+    if (isStopped) meter.removeBatchObservableCallback(collect, instruments)
   }
   meter.addBatchObservableCallback(collect, instruments)
-  return () => meter.removeBatchObservableCallback(collect, instruments)
+  return () => void (isStopped = true) // the next collection ends the series
 }
 
 /**
