@@ -25,7 +25,7 @@ export const check: Check = {
       report.progress(`round ${round} of ${rounds}`)
       const { common, beyondRedis } = await observe('hearsay', rooms)
       for (const [step, expected] of Object.entries(redis.common)) expectEqual(step, common[step], expected)
-      expectEqual('a call during a kill', beyondRedis['a call during a kill'], 'rejected')
+      expectEqual('a call during a kill', beyondRedis['a call during a kill'], ['b'])
       for (const [step, inboxes] of Object.entries({ ...common, ...beyondRedis })) {
         if (!step.endsWith(' values')) continue
         const { a1: local, ...remote } = inboxes as Record<string, string[]>

@@ -110,6 +110,12 @@ export class HearsayAdapter extends Adapter implements Receiver {
     return (await local).concat(remote)
   }
 
+  /** Returns the rooms of all servers, like the method of `@socket.io/redis-adapter`. */
+  async allRooms(): Promise<Set<string>> {
+    const sockets = (await this.fetchSockets({ rooms: new Set() })) as { rooms: Iterable<string> }[]
+    return new Set(sockets.flatMap(({ rooms }) => [...rooms]))
+  }
+
   override serverSideEmit(args: unknown[]): void {
     const ack = args.at(-1)
     if (typeof ack !== 'function') return this.#channel.publish(this.#command('emit'), this.#codec.encodeValue(args))

@@ -135,8 +135,8 @@ export class Channel {
   }
 
   /**
-   * Publishes a command, and resolves when each server has responded or has stopped. It rejects if one fails before
-   * that, because it may only be unreachable, and still have clients.
+   * Publishes a command, and resolves when each server has responded or has stopped. It rejects if one becomes
+   * unreachable before that, because it may still have clients.
    *
    * @throws {HearsayError} Throws synchronously, like {@link publish}.
    */
@@ -190,7 +190,7 @@ export class Channel {
     if (this.#node.isClosed) return call.settle(new HearsayError('ERR_CLOSED', 'the node was closed during the call'))
     for (const member of call.waiting ?? []) {
       const isDone = call.nextParts.get(member.instance) === Infinity
-      if (!isDone && this.#node.member(member.name)?.status === 'failed')
+      if (!isDone && this.#servers.isUnreachable(member))
         call.error ??= new HearsayError('ERR_MEMBER_LOST', `${member.name} failed before it had responded`)
       if (isDone || !this.#servers.isLive(member)) call.waiting?.delete(member)
     }

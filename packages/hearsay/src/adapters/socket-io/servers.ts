@@ -1,11 +1,13 @@
 import type { Member } from '../../node/api.ts'
 import type { BaseNode } from '../../node/base-node.ts'
+import type { DiagnosticsApi } from '../../features/diagnostics/index.ts'
 import type { TopicsApi } from '../../features/topics/index.ts'
 import type { RpcApi } from '../../features/rpc/index.ts'
 
 /** The parts of a node that the socket.io adapter uses. Every node has them. */
 export type AdapterNode = Pick<BaseNode, 'instance' | 'isClosed' | 'ready' | 'member' | 'members'> &
   Pick<TopicsApi, 'topic'> &
+  Partial<DiagnosticsApi> &
   RpcApi & { events(options: { readonly signal: AbortSignal }): AsyncIterable<{ readonly type: string }> }
 
 const RETRY_MS = 200
@@ -33,6 +35,20 @@ export class Servers {
   isLive({ name, instance }: Pick<Member, 'name' | 'instance'>): boolean {
     const member = this.#node.member(name)
     return !this.#node.isClosed && member !== undefined && member.instance === instance && isRunning(member)
+  }
+
+  /**
+   * Returns whether a member was declared failed for its silence alone. It may then only be unreachable, and still have
+   * clients. A member whose port refuses connections has exited, like a server whose connection to Redis has closed.
+   */
+  isUnreachable({ name }: Member): boolean {
+    if (this.#node.member(name)?.status !== 'failed') return false
+    const history = this.#node.diagnosis?.history(name).entries
+    if (history === undefined) return true
+    const recent = history.slice(history.findLastIndex(({ type }) => type === 'join' || type === 'refute') + 1)
+    const suspicions = recent.filter((entry) => 'refused' in entry)
+    // A node that watches a member's connection declares the exit without a suspicion.
+    return suspicions.length > 0 && !suspicions.some(({ refused }) => refused)
   }
 
   /** Returns whether a member runs a socket.io server. Returns a promise if the member has to be asked first. */

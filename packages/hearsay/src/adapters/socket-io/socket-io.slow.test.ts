@@ -5,6 +5,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest'
 import { waitUntilCollected } from '../../../../../test/support/heap.ts'
 import { DirectClient, withoutNetwork } from '../../../../../test/support/socket-io-client.ts'
 import type { HearsayNode, TopicGap } from '../../index.ts'
+import { shardedMap, type ShardedMapApi } from '../../plugins.ts'
 import { virtualNetwork, type VirtualNetworkOptions } from '../../testing/index.ts'
 import { type AdapterOptions, createAdapter } from './index.ts'
 
@@ -259,12 +260,27 @@ describe('calls', () => {
       await net.until(isKnown)
       await net.advance(10)
       expect(isSettled).toBe(true)
-      // A failed server may only be unreachable, and still have clients.
-      const hasFailed = name === 'crashes' || name === 'loses power'
+      // A silent server may only be unreachable, and still have clients.
+      const hasFailed = name === 'loses power'
       expect(await outcome).toEqual(hasFailed ? 'failed' : [idsOf(a, b), ['b'], expect.arrayContaining(idsOf(a, b))])
       expect(await count).toBeGreaterThanOrEqual(2) // it counts only the servers that respond
       expect(await net.settle(fetchIds(a.io), 20)).toEqual(idsOf(a, b))
     })
+  })
+
+  it.each([false, true])('succeed in time right after a crash (with a sharded map: %s)', async (hasMap) => {
+    const { net, a, b, c, fetchIds } = await start({ plugins: hasMap ? [shardedMap()] : [] } as never)
+    if (hasMap) for (const { node } of [a, b, c]) (node as HearsayNode & ShardedMapApi).shardedMap('sessions')
+    await net.advance(10_000)
+    net.crash(c.node)
+    expect(await net.settle(fetchIds(a.io))).toEqual(idsOf(a, b))
+  })
+
+  it('list the rooms of all servers, like the Redis adapter', async () => {
+    const { net, a, b, c } = await start()
+    await c.io.sockets.sockets.get(c.client.id)?.join('lobby')
+    const adapter = a.io.sockets.adapter as unknown as { allRooms(): Promise<Set<string>> }
+    expect(await net.settle(adapter.allRooms())).toEqual(new Set([...idsOf(a, b, c), 'lobby']))
   })
 
   it('count all servers on a server that has not joined yet', async () => {
