@@ -6,6 +6,13 @@ import { YjsState } from './yjs-state.ts'
 
 /** The Yjs transaction origin for updates from a peer, or from another handle on this node. */
 const REMOTE_ORIGIN = Symbol('others')
+/**
+ * The origin for such an update while the document holds back updates that the application has applied too early. Yjs
+ * applies those in the same transaction, so its result has to be replicated.
+ */
+const MIXED_ORIGIN = Symbol('others and held back')
+/** The documents that are applying an update from the replica. No caller could catch their errors. */
+const receiving = new WeakSet<Y.Doc>()
 /** The maximum nesting depth of a value. Deeper values could overflow the stack in Yjs, which breaks the `Y.Doc`. */
 const MAX_DEPTH = 256
 
@@ -63,7 +70,9 @@ export class YjsDocument {
         this.#doc = undefined
         unfollow()
         refuseEdits(doc, error)
-        throw error
+        if (!receiving.has(doc)) throw error
+        const message = `a Yjs document is detached, because an edit was refused (${errorMessage(error)}): read \`doc\` again`
+        process.emitWarning(message, 'HearsayWarning', (error as HearsayError).code)
       }
     }
     doc.on('afterTransactionCleanup', (transaction) => attempt(transaction.origin, () => checkDepth(transaction)))
@@ -97,8 +106,12 @@ function checkDepth({ doc, beforeState, afterState }: Y.Transaction): void {
 function follow(shared: Y.Doc, follower: WeakRef<Y.Doc>): () => void {
   const onUpdate = (update: Uint8Array): void => {
     const doc = follower.deref()
-    if (doc === undefined) shared.off('update', onUpdate)
-    else detached(() => safely(() => Y.applyUpdate(doc, update, REMOTE_ORIGIN)))
+    if (doc === undefined) return void shared.off('update', onUpdate)
+    const origin = (doc.store.pendingStructs ?? doc.store.pendingDs) === null ? REMOTE_ORIGIN : MIXED_ORIGIN
+    const isNested = receiving.has(doc)
+    receiving.add(doc)
+    detached(() => safely(() => Y.applyUpdate(doc, update, origin)))
+    if (!isNested) receiving.delete(doc)
   }
   shared.on('update', onUpdate)
   return () => shared.off('update', onUpdate)
