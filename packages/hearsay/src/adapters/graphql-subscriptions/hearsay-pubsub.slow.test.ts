@@ -49,7 +49,7 @@ describe('HearsayPubSub', () => {
     const { net, b, remote, local } = await twoEngines()
     const received = Promise.all([local, remote].map((engine) => take(engine.asyncIterableIterator('x'), 2)))
     const strict = new HearsayPubSub(b, { codec: 'structured' })
-    await expect(strict.publish('x', new URL('https://example.com'))).rejects.toMatchObject({ code: 'ERR_NOT_PLAIN' })
+    await expect(strict.publish('x', { save() {} })).rejects.toMatchObject({ code: 'ERR_NOT_PLAIN' })
     await expect(local.publish('x', new Uint8Array(17e6))).rejects.toMatchObject({ code: 'ERR_TOO_LARGE' })
     const endless = { toJSON: (): unknown => [{ ...endless }] }
     await expect(local.publish('x', endless)).rejects.toMatchObject({ code: 'ERR_TOO_LARGE' })

@@ -1,7 +1,7 @@
 import { HearsayError, isUint8Array } from 'hearsay-common'
 import { isThenable } from 'hearsay-common/io'
 import type { Codec } from '../../plugin-api/codec.ts'
-import { decodeStructured, encodeStructured } from '../../plugin-api/structured-codec.ts'
+import { decodeStructured, encodeExact, encodeStructured } from '../../plugin-api/structured-codec.ts'
 
 /** The first byte of an encoded table. The structured codec has no type with this tag. */
 const TABLE = 0xff
@@ -20,12 +20,12 @@ type Row =
 
 /**
  * The default codec of `HearsayPubSub`. It takes any value, as `PubSub` does. A value that the structured codec
- * accepts is encoded with that codec. Of any other value, it keeps the data that a resolver can read.
+ * preserves is encoded with that codec. Of any other value, it keeps the data that a resolver can read.
  */
 export const PAYLOAD_CODEC: Codec<unknown> = {
   encode(payload) {
     try {
-      return encodeStructured(payload)
+      return encodeExact(payload)
     } catch {
       const table = encodeStructured(toRows(payload))
       const bytes = new Uint8Array(1 + table.length).fill(TABLE, 0, 1)
@@ -54,12 +54,12 @@ function toRows(payload: unknown): Row[] {
     const value = hasToJson(given) ? given.toJSON() : given
     const addAll = (items: Iterable<unknown>): number[] => Array.from(items, (item) => add(item, depth))
     if (!isData(value)) rows.push(['value', undefined])
-    else if (typeof value !== 'object' || value === null || isUint8Array(value)) rows.push(['value', value])
+    else if (typeof value !== 'object' || value === null) rows.push(['value', value])
+    else if (ArrayBuffer.isView(value) || value instanceof ArrayBuffer) rows.push(['value', value])
     else if (value instanceof Date) rows.push(['value', new Date(value.getTime())])
     else if (value instanceof Map) rows.push(['map', addAll([...value].flat())])
     else if (value instanceof Set) rows.push(['set', addAll(value)])
-    else if (Array.isArray(value) || (ArrayBuffer.isView(value) && Symbol.iterator in value))
-      rows.push(['array', addAll(value as Iterable<unknown>)])
+    else if (Array.isArray(value)) rows.push(['array', addAll(value)])
     else {
       const fields = Object.entries(value).filter(([, field]) => isData(field))
       if (value instanceof Error) fields.push(['name', value.name], ['message', value.message])
