@@ -31,7 +31,10 @@ export function registerResolver(grpc: GrpcModule, scheme: string, source: Addre
     }
 
     constructor({ path }: { path: string }, listener: ResolverListener, channelOptions: Record<string, unknown>) {
-      const serviceConfig = channelOptions['grpc.service_config'] === undefined ? ROUND_ROBIN : null
+      const isOwnConfig =
+        channelOptions['grpc.service_config'] !== undefined ||
+        channelOptions['grpc.service_config_disable_resolution'] === 1
+      const serviceConfig = isOwnConfig ? null : ROUND_ROBIN
       super(grpc, source, parseTarget(path), listener, serviceConfig)
     }
   }
