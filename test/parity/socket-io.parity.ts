@@ -18,7 +18,7 @@ const VALUES: readonly unknown[] = [
   new URL('https://example.com'),
   new Map([[1, 2]]),
   { file: Buffer.from([1, 2]), save() {} },
-  new Float32Array([1.5]),
+  Buffer.from([1, 2, 3]).subarray(1),
 ]
 
 /** Each operation gets the sockets that it applies to, a room and a value. */

@@ -100,5 +100,5 @@ export async function fastifyHearsay(app: FastifyInstance, options: FastifyHears
 // What fastify-plugin sets: the hooks then belong to the application, instead of an encapsulated context.
 Object.assign(fastifyHearsay, {
   [Symbol.for('skip-override')]: true,
-  [Symbol.for('plugin-meta')]: { name: 'hearsay', fastify: '5.x' },
+  [Symbol.for('plugin-meta')]: { name: 'hearsay', fastify: '4.x || 5.x' },
 })
