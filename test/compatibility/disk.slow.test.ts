@@ -2,6 +2,7 @@ import { chmodSync, cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, 
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
+import { mailbox } from 'hearsay-extras'
 import type { Plugin } from 'hearsay/plugin-api'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { VERSION } from '../../packages/agent/src/version.ts'
@@ -10,6 +11,7 @@ import * as hearsay from '../../packages/hearsay/src/index.ts'
 import { shardedMap } from '../../packages/hearsay/src/plugins.ts'
 import { fingerprint } from '../../packages/hearsay/src/transport/keyring.ts'
 import { parseReplayFile } from '../../packages/lab/src/sim/replay-file.ts'
+import { createDataNode } from '../support/data-node.ts'
 import { waitUntil } from '../support/wait-until.ts'
 import { call, NEXT_KEY, openMailbox, REPLAY, startAgent, startNode, UNSAFE_STORE, WEEK_MS } from './disk.ts'
 import { CLUSTER_KEY, fixtureFolder, readFixture, recordedVersions } from './fixtures.ts'
@@ -93,6 +95,28 @@ describe.each(recordedVersions())('the files of %s', (version) => {
     const dataDir = unpackDataDir(version)
     await using node = await hearsay.createNode({ dataDir, key: CLUSTER_KEY, plugins: [shardedMap()] })
     expect(await node.shardedMap('sessions').get('asha')).toEqual({ cart: ['tea'] })
+  })
+
+  it('restore the durable folders of a node that also has a data directory', async () => {
+    const dataDir = unpackDataDir(version)
+    const outside = unpack(version, 'node')
+    const inside = join(dataDir, 'stores')
+    cpSync(outside, inside, { recursive: true })
+    chmodSync(inside, 0o700)
+    for (const folder of [outside, inside]) {
+      await using node = await createDataNode({ dataDir, key: CLUSTER_KEY, plugins: [shardedMap(), mailbox()] })
+      const durable = join(folder, 'store')
+      const store = await node.store('config', { codec: 'text', conflicts: { cart: 'all' }, durable })
+      const inbox = await node.mailbox('inbox', { durable: join(folder, 'mailbox'), replicas: 1, ttlMs: WEEK_MS })
+      await store.ready()
+      expect([...store.entries()].map(([, { value }]) => value)).toEqual(['apples', 'blue', 'later', 'causal'])
+      expect((await inbox.receive('ada').next()).value).toMatchObject({ id: 'second', text: 'unread' })
+      for (const kind of readdirSync(folder).filter((entry) => !/^(?:store|mailbox)/.test(entry))) {
+        const sample = SAMPLE_VALUES.get(kind)
+        expect((await sample?.open(node, join(folder, kind)))?.read(), kind).toEqual(sample?.expected ?? kind)
+      }
+      expect(await node.shardedMap('sessions').get('asha')).toEqual({ cart: ['tea'] })
+    }
   })
 
   it("restore an agent's stores, services, keys and revocations", async () => {

@@ -120,7 +120,7 @@ export { embeddedStore, type EmbeddedStoreApi, type EmbeddedStoreOptions } from 
 
 // Others
 export { crdt, type CrdtApi } from './features/crdt/index.ts'
-export type { DurableCrdtOptions } from './features/crdt/replicated-value.ts'
+export type { DurableCrdtOptions, OpenCrdtOptions } from './features/crdt/replicated-value.ts'
 export { crossValidation } from './features/cross-validation/index.ts'
 export { payloads, type PayloadsApi, type PayloadsStats } from './features/payloads/index.ts'
 export type { PayloadOfferHandler, PayloadStats } from './features/payloads/payload-api.ts'

@@ -295,3 +295,16 @@ describe('mailbox', () => {
     await expect(a.mail.send('bob', 'hi')).rejects.toMatchObject({ code: 'ERR_CLOSED' })
   })
 })
+
+it.for([
+  [undefined, 'pending'],
+  [false, undefined],
+] as const)('with durable: %s, a message in a data directory is %s after a power cut', async ([durable, status]) => {
+  const net = dataNetwork({ seed: 1 })
+  const node = await net.createNode({ dataDir: '/data', plugins: [mailbox()] })
+  const mail = await net.settle(node.mailbox('chat', { durable, replicas: 1 }))
+  await net.settle(mail.send('bob', 'hello', { id: 'first' }))
+  net.cutPower(node)
+  const reopened = await net.settle((await net.restart(node)).mailbox('chat', { durable, replicas: 1 }))
+  expect(reopened.status('bob', 'first')).toBe(status)
+})

@@ -1,6 +1,7 @@
 import {
   checkName,
   checkOptions,
+  choices,
   HearsayError,
   integers,
   type OptionTable,
@@ -53,7 +54,7 @@ const SETTINGS: OptionTable<MailboxSettings> = {
 }
 const RULES: Rules<MailboxOptions> = {
   ...typesOf(resolveOptions<MailboxSettings>('mailbox', {}, SETTINGS)),
-  durable: ['string', 'object'],
+  durable: ['string', 'object', choices(false)],
   store: 'object',
   codec: CODEC,
   signal: WAIT_RULES.signal,

@@ -77,6 +77,8 @@ export interface ClosableStorage extends RecordStorage {
   readonly copy?: {
     /** The folder of this copy. */
     readonly folder: string
+    /** @internal Whether other copies had records when this one was opened. */
+    readonly hasOthers?: boolean
     /**
      * Passes each other copy that is not in use to `merge`, and empties it if `merge` resolves with true. Resolves with the
      * number of other copies that are in use.

@@ -171,8 +171,8 @@ export interface BaseNodeOptions {
    */
   readonly label?: string | undefined
   /**
-   * The directory in which sharded maps are stored. The processes that share a data directory form one cluster, without
-   * `join`. A process that cannot join the others is not ready.
+   * The directory that keeps the node's sharded maps, stores, CRDTs, mailboxes and embedded strong store. The processes
+   * that share a data directory form one cluster, without `join`. A process that cannot join the others is not ready.
    *
    * Use an absolute path, because a relative one follows the working directory. A missing directory is created with a
    * `.gitignore`, and its path goes to the `logger`, or else to standard error. Its parent must exist. It must be on a

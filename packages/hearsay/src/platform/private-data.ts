@@ -19,6 +19,7 @@ import { loadLmdb } from './storage/lmdb-file.ts'
  * their defaults, Express 4 hides only files whose own name starts with a dot, and Vite hides `*.pem`.
  */
 const KEY_FILE = '.key.pem'
+const DATA_FOLDERS = ['maps', 'stores', 'crdts', 'strong-store']
 const STICKY_BIT = 0o1000
 
 /**
@@ -34,16 +35,16 @@ export async function prepareDataDir(path: string, logger: Logger | undefined): 
     if (isNew && !tryLog(logger, 'info', { path: folder }, 'created the data directory'))
       process.stderr.write(`hearsay: created the data directory ${folder}\n`)
     // Check the entries too. Another user may have created one before the directory's permissions were corrected.
-    for (const name of ['', KEY_FILE, 'maps', 'processes', 'votes']) assertPrivate(join(folder, name))
+    for (const name of ['', KEY_FILE, 'processes', 'votes', ...DATA_FOLDERS]) assertPrivate(join(folder, name))
     // The flag refuses a symbolic link. A failing disk is reported when the node registers.
     if (readdirSync(folder).length === 0)
       await writeFile(join(folder, '.gitignore'), '*\n', { flag: 'wx', mode: PRIVATE_FILE_MODE }).catch(() => {})
-    // Make the key and the maps private again if a recursive chmod, as in some deploy scripts, has opened them to other
-    // users. The maps may contain sessions.
-    for (const [name, mode] of Object.entries({ [KEY_FILE]: PRIVATE_FILE_MODE, maps: 0o700 })) {
+    // Make the key and the data private again if a recursive chmod, as in some deploy scripts, has opened them to other
+    // users. The data may contain sessions.
+    for (const name of [KEY_FILE, ...DATA_FOLDERS]) {
       const stats = statSync(join(folder, name), { throwIfNoEntry: false })
       if (stats === undefined || (stats.mode & 0o077) === 0) continue
-      chmodSync(join(folder, name), mode)
+      chmodSync(join(folder, name), name === KEY_FILE ? PRIVATE_FILE_MODE : 0o700)
       const advice = `if they may have, stop all processes that use it, and run "rm ${shellQuote(join(folder, name))}"`
       const warning = `other users could read the key in ${folder}: ${advice}`
       if (name === KEY_FILE) process.emitWarning(warning, { type: 'HearsayWarning', code: 'ERR_BAD_KEY' })

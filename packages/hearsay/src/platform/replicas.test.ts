@@ -114,6 +114,6 @@ it('processes without an address share a durable folder, and remove the locks of
   for (const file of ['7.address', '7/lock-0123456789abcdef']) writeFileSync(join(dataDir, 'processes', file), '')
   for (const node of [await start({ dataDir }), await start({ dataDir })])
     await (await node.store('flags', { durable: join(dataDir, 'flags') })).ready()
-  expect(readdirSync(join(dataDir, 'processes/7'))).toEqual([])
+  expect(readdirSync(join(dataDir, 'processes/7'))).toEqual(['lock'])
   expect(readdirSync(join(dataDir, 'flags')).filter((name) => name.endsWith('.json'))).toEqual([]) // nodemon would restart
 })

@@ -14,6 +14,7 @@ import type { TimerId } from '../core/env.ts'
 import type { ClosableStorage, HostCrypto, Lock, NodeHost, TimerTarget } from '../host/host.ts'
 import type { Network } from '../host/network.ts'
 import type { SeedSource } from '../host/seed-source.ts'
+import { SharedFolders } from '../plugin-api/shared-folder.ts'
 import { parseSeedSource } from './discovery/parse-seed.ts'
 import { NodeCrypto } from './node-crypto.ts'
 import type { SocketSettings } from './options.ts'
@@ -22,7 +23,6 @@ import { SocketNetwork } from './socket-network.ts'
 import { isEphemeral } from './storage/ephemeral.ts'
 import { isLocked, tryLock } from './storage/folder-lock.ts'
 import { LmdbStorage } from './storage/lmdb-storage.ts'
-import { openNewestCopy } from './storage/shared-folder.ts'
 import { MAX_DELAY_MS, TimerDriver } from './timer-driver.ts'
 
 /**
@@ -40,9 +40,7 @@ export class SocketHost implements NodeHost {
   readonly #rng = new Rng(Buffer.from(this.crypto.randomBytes(6)).readUIntBE(0, 6))
   readonly #timers = new Set<Timeout>()
   readonly #afterCallback: (() => void)[] = []
-  readonly #maxWorkers: number
-  /** The copy that this node uses in each folder that it shares with other workers. */
-  readonly #copies = new Map<string, string>()
+  readonly #sharedFolders: SharedFolders
   #isClosed = false
 
   private constructor(
@@ -52,7 +50,7 @@ export class SocketHost implements NodeHost {
     filter: PacketFilter | undefined,
   ) {
     this.isAddressNew = settings.isAddressNew ?? settings.bind.port === 0
-    this.#maxWorkers = settings.maxWorkers ?? settings.portCount
+    this.#sharedFolders = new SharedFolders(this, settings.maxWorkers ?? settings.portCount)
     this.#sockets = sockets
     this.#driver = driver
     this.network = filter === undefined ? sockets : new FilteredNetwork(sockets, filter, this)
@@ -133,13 +131,9 @@ export class SocketHost implements NodeHost {
   }
 
   openStorage(path: string, onFailure: (error: Error) => void, isReplica = false): Promise<ClosableStorage> {
-    if (!isReplica) return detached(() => LmdbStorage.open(path, { onFailure }))
-    return detached(async () => {
-      const own = this.#copies.get(path)
-      const storage = await openNewestCopy(path, this.#maxWorkers, { onFailure }, own)
-      this.#copies.set(path, storage.copy?.folder ?? path)
-      return storage
-    })
+    return detached(() =>
+      isReplica ? this.#sharedFolders.open(path, onFailure) : LmdbStorage.open(path, { onFailure }),
+    )
   }
 
   tryLock(folder: string): Promise<Lock | undefined> {

@@ -212,7 +212,7 @@ class ProcessRegistry implements StartGate {
         this.finding = undefined
         if (node.isClosed) return
         if (isDiskFailure(error)) throw error
-        const advice = `check that this process can create files and Unix sockets in ${this.#folder}`
+        const advice = `check that this process can create and lock files in ${this.#folder}`
         this.finding = { code: 'ERR_FILE', message: errorMessage(error), advice }
       }
       const { finding } = this
@@ -261,7 +261,7 @@ class ProcessRegistry implements StartGate {
       // The address of an ended process must not count as this one's, even if the disk is too full to replace it.
       const clear = async (slot: number): Promise<void> => {
         await host.files.remove(`${this.#folder}/${slot}.address`)
-        await (await host.tryLock(`${this.#folder}/${slot}`))?.close() // removes what is left of its lock
+        await (await host.tryLock(`${this.#folder}/${slot}`))?.close() // removes the socket that version 0.6 has left
       }
       await Promise.all(slots.ended.map(clear))
       while (this.#lock === undefined) {

@@ -7,6 +7,8 @@ import type { Context } from './context.ts'
 const RETRY_MS = 200
 /** How long the copy of a worker that has gone is left for its successor. */
 const SUCCESSOR_MS = 60_000
+/** How long the idle copies are left for the workers that start together with this one, unless `ready()` is called. */
+const UNASKED_MS = 1000
 /** A replica that has found this many others on its host does not wait for more. */
 const MAX_AWAITED = 32
 
@@ -37,6 +39,7 @@ export class SiblingCopies {
     this.#storage = storage
     this.#replica = replica
     this.#isComplete = storage?.copy === undefined
+    if (storage?.copy?.hasOthers === true) void this.#mergeUnasked()
   }
 
   /** Syncs the replica. The first call also merges the idle copies, and waits for workers that are about to release one. */
@@ -57,10 +60,23 @@ export class SiblingCopies {
    */
   onMemberGone(): void {
     if (this.#storage?.copy === undefined) return
-    const { host, warn } = this.#context
+    this.#context.host.schedule(SUCCESSOR_MS, () => this.#mergeOrWarn())
+  }
+
+  /** Merges the idle copies of an application that does not call `ready()`. */
+  async #mergeUnasked(): Promise<void> {
+    const { host, joined } = this.#context
+    await joined.catch(() => {})
+    await new Promise<void>((resolve) => host.schedule(UNASKED_MS, resolve))
+    if (this.#isComplete || this.#replica.isClosed()) return
+    await this.#replica.sync().catch(() => {}) // the replica reports why it cannot sync
+    this.#mergeOrWarn()
+  }
+
+  #mergeOrWarn(): void {
     const onError = (error: unknown): unknown =>
-      this.#replica.isClosed() || warn({ code: 'ERR_FILE', message: errorMessage(error) })
-    host.schedule(SUCCESSOR_MS, () => this.#replica.isClosed() || this.#merge().catch(onError))
+      this.#replica.isClosed() || this.#context.warn({ code: 'ERR_FILE', message: errorMessage(error) })
+    if (!this.#replica.isClosed()) this.#merge().catch(onError)
   }
 
   /** Resolves with the number of other copies that are in use. */

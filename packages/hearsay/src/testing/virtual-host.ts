@@ -8,6 +8,7 @@ import type { Layer } from '../core/layer.ts'
 import { parseAddressLines, type SeedSource } from '../host/seed-source.ts'
 import type { ClosableStorage, Lock, HostCrypto, NodeHost, TimerTarget } from '../host/host.ts'
 import type { Network, NetworkListener, Socket, SocketListener } from '../host/network.ts'
+import { SharedFolders } from '../plugin-api/shared-folder.ts'
 import type { Simulation } from '../sim/index.ts'
 import type { DiskMount } from './memory-disk.ts'
 import { VirtualCrypto } from './virtual-crypto.ts'
@@ -28,6 +29,8 @@ const MAX_INPUTS_PER_TURN = 32
 const TURN_MS = 0.01
 /** The minimum delay of `setTimeout` on Node.js. */
 const MIN_DELAY_MS = 1
+/** The default of `portCount` on a real host with a data directory. */
+const MAX_WORKERS = 64
 const MAX_DELAY_MS = 0x7fffffff
 /** The tolerance for floating-point error when times are compared: half a simulator tick. */
 const EPSILON_MS = 0.0005
@@ -90,9 +93,18 @@ export class VirtualHost implements NodeHost, Network, TcpProcess {
   #lastNow = 0
   #isInCallback = false
   readonly maxHeapBytes: number = 4 * 2 ** 30
+  /** As on a real host, the processes of a data directory can share their `durable` folders. */
+  readonly #sharedFolders: SharedFolders | undefined
   readonly #afterCallback = new Fifo<() => void>()
 
-  constructor(world: VirtualWorld, machine: VirtualMachine, env: Env, hasDatagrams: boolean, isAddressNew: boolean) {
+  constructor(
+    world: VirtualWorld,
+    machine: VirtualMachine,
+    env: Env,
+    hasDatagrams: boolean,
+    isAddressNew: boolean,
+    hasDataDir: boolean,
+  ) {
     this.isAddressNew = isAddressNew
     this.#world = world
     this.#sim = world.sim
@@ -101,6 +113,7 @@ export class VirtualHost implements NodeHost, Network, TcpProcess {
     this.hasDatagrams = hasDatagrams
     this.crypto = new VirtualCrypto(() => env.random())
     this.#mount = machine.disk.mount()
+    this.#sharedFolders = hasDataDir ? new SharedFolders(this.#mount, MAX_WORKERS) : undefined
   }
 
   /** False once the process has exited or has been killed. */
@@ -222,7 +235,8 @@ export class VirtualHost implements NodeHost, Network, TcpProcess {
     return this.#world.track(work)
   }
 
-  openStorage(path: string, onFailure: (error: Error) => void): Promise<ClosableStorage> {
+  openStorage(path: string, onFailure: (error: Error) => void, isReplica = false): Promise<ClosableStorage> {
+    if (isReplica && this.#sharedFolders !== undefined) return this.#sharedFolders.open(path, onFailure)
     return this.#mount.openStorage(path, onFailure)
   }
 

@@ -769,7 +769,14 @@ export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
   #createProcess(machine: VirtualMachine, env: Env, options: AnyNodeOptions): Process {
     machine.isOn = true
     const isAddressNew = machine.name === '' && !this.#world.hostNames.has(options.name ?? '')
-    const host = new VirtualHost(this.#world, machine, env, options.transport !== 'tcp', isAddressNew)
+    const host = new VirtualHost(
+      this.#world,
+      machine,
+      env,
+      options.transport !== 'tcp',
+      isAddressNew,
+      options.dataDir !== undefined,
+    )
     const process = { host, options, node: undefined }
     this.#processes[machine.simNode.index] = process
     return process

@@ -1,6 +1,5 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { errorMessage } from '../../errors.ts'
-import { programStdio } from './private-files.ts'
 import type { ProgramOptions, ProgramResult } from './program-api.ts'
 import { RunningProgram } from './running-program.ts'
 
@@ -38,7 +37,7 @@ function start({ command, env = inheritedEnvironment() }: ProgramOptions): Promi
   return new Promise((resolve, reject) => {
     const [program = '', ...args] = command
     const detached = process.platform !== 'win32' // there, it would open a console window
-    const child = spawn(program, args, { detached, env, stdio: programStdio() }) as ChildProcessWithoutNullStreams
+    const child = spawn(program, args, { detached, env })
     child.once('spawn', () => resolve(child))
     child.once('error', reject)
   })

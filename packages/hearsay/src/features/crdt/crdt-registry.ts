@@ -1,9 +1,10 @@
-import { badOption, HearsayError, SIGNAL } from 'hearsay-common'
+import { badOption, choices, HearsayError, SIGNAL } from 'hearsay-common'
 import { forkSignal } from 'hearsay-common/io'
 import type { PeerId } from '../../core/env.ts'
 import type { Drain } from '../../node/leave.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { alreadyOpen, checkOpening, handleContext, subjectOf } from '../../plugin-api/handle.ts'
+import { defaultFolder, namedFolder } from '../../plugin-api/replica-folder.ts'
 import { HybridClock } from '../../replication/clocks/hybrid-clock.ts'
 import { overlay } from '../../replication/overlay/index.ts'
 import { PLUMTREE_PROTOCOL } from '../../replication/overlay/protocol/plumtree/protocol.ts'
@@ -11,11 +12,12 @@ import { mountTree } from '../../replication/overlay/tree.ts'
 import { rendezvous } from '../../replication/rendezvous/index.ts'
 import type { Finding } from '../../transport/ports.ts'
 import { partition } from '../partition/index.ts'
+import { LateFolder } from './late-folder.ts'
 import { verifyChanges } from './protocol/changes.ts'
 import { CrdtReplicator } from './protocol/crdt-replicator.ts'
 import { CRDT_PROTOCOL } from './protocol/protocol.ts'
 import type { Crdt, CrdtState } from './protocol/types/crdt.ts'
-import type { CrdtOptions, DurableCrdtOptions, ReplicatedValue } from './replicated-value.ts'
+import type { CrdtOptions, DurableCrdtOptions, OpenCrdtOptions, ReplicatedValue } from './replicated-value.ts'
 import { SharedReplica, type UntypedSharedReplica } from './shared-replica.ts'
 import { ValueFolder } from './value-folder.ts'
 import { clockSkewWarning, rejectedFinding, unavailableError } from './value-reports.ts'
@@ -97,12 +99,20 @@ export class CrdtRegistry {
     this.#context.run(() => this.#replicator.onJoined())
   }
 
-  /** Implements `node.crdt` for a value in memory. */
-  open<S extends CrdtState<S>, Api>(name: string, type: Crdt<S, Api>, options: CrdtOptions): ReplicatedValue<Api> {
+  /** Implements `node.crdt` for a value in memory, or in the data directory. */
+  open<S extends CrdtState<S>, Api>(name: string, type: Crdt<S, Api>, options: OpenCrdtOptions): ReplicatedValue<Api> {
     this.#check(name, type, options)
-    if (this.#opening.has(name) && this.#current.get(name)?.isOpen !== true)
+    const current = this.#current.get(name)
+    if (current?.isOpen === true) {
+      if (options.durable === false && current.folder !== undefined)
+        throw alreadyOpen('crdt', name, `in the folder ${current.folder.path}`)
+      return this.#openHandle(name, type, options, undefined)
+    }
+    if (this.#opening.has(name))
       throw new HearsayError('ERR_BUSY', `value "${name}" is being read from its folder: await that call first`)
-    return this.#openHandle(name, type, options, undefined)
+    const context = handleContext(this.#context, 'crdt', name)
+    const place = options.durable === false ? undefined : defaultFolder(context, 'crdts', name, type.kind)
+    return this.#openHandle(name, type, options, place && new LateFolder(context, place, name, type, current?.released))
   }
 
   /**
@@ -159,9 +169,9 @@ export class CrdtRegistry {
   }
 
   #check<S extends CrdtState<S>>(name: string, type: Crdt<S, unknown>, options: CrdtOptions): void {
-    checkOpening<Partial<DurableCrdtOptions>>(this.#context, { kind: 'crdt', name }, options, {
+    checkOpening<CrdtOptions & { readonly durable?: string | false }>(this.#context, { kind: 'crdt', name }, options, {
       signal: SIGNAL,
-      durable: 'string',
+      durable: ['string', choices(false)],
     })
     if (this.#isDraining) throw new HearsayError('ERR_CLOSED', 'the node is leaving')
     if (typeof type !== 'function' || typeof type.kind !== 'string' || typeof type.State !== 'function')
@@ -181,7 +191,8 @@ export class CrdtRegistry {
       throw alreadyOpen('crdt', name, place)
     }
     if (current?.folder !== undefined) await current.released
-    const folder = await ValueFolder.open(handleContext(this.#context, 'crdt', name), path, name, type)
+    const context = handleContext(this.#context, 'crdt', name)
+    const folder = await ValueFolder.open(context, namedFolder(context, path), name, type)
     try {
       this.#check(name, type, options)
       return this.#openHandle(name, type, options, folder)
@@ -195,7 +206,7 @@ export class CrdtRegistry {
     name: string,
     type: Crdt<S, Api>,
     options: CrdtOptions,
-    folder: ValueFolder<S> | undefined,
+    folder: ValueFolder<S> | LateFolder<S> | undefined,
   ): ReplicatedValue<Api> {
     const current = this.#current.get(name)
     const shared = current?.isOpen === true ? current : this.#context.run(() => this.#openReplica(name, type, folder))
@@ -210,7 +221,7 @@ export class CrdtRegistry {
   #openReplica<S extends CrdtState<S>, Api>(
     name: string,
     type: Crdt<S, Api>,
-    folder: ValueFolder<S> | undefined,
+    folder: ValueFolder<S> | LateFolder<S> | undefined,
   ): UntypedSharedReplica {
     this.#context.use(overlay()).layer.activate()
     const shared = new SharedReplica(this.#context, this.#replicator, name, type, folder)

@@ -2,9 +2,9 @@ import { checkNoOptions } from 'hearsay-common'
 import type { Plugin } from '../../node/plugin.ts'
 import { CrdtRegistry } from './crdt-registry.ts'
 import type { Crdt, CrdtState } from './protocol/types/crdt.ts'
-import type { CrdtOptions, DurableCrdtOptions, ReplicatedValue } from './replicated-value.ts'
+import type { DurableCrdtOptions, OpenCrdtOptions, ReplicatedValue } from './replicated-value.ts'
 
-export { type CrdtOptions, type DurableCrdtOptions, ReplicatedValue } from './replicated-value.ts'
+export { type CrdtOptions, type DurableCrdtOptions, type OpenCrdtOptions, ReplicatedValue } from './replicated-value.ts'
 export type { CrdtState, ReplicaContext } from './protocol/types/crdt.ts'
 
 /** The method that {@link crdt} adds to a node. */
@@ -29,7 +29,10 @@ export interface CrdtApi {
   ): Promise<ReplicatedValue<Api>>
   /**
    * Opens a conflict-free replicated data type (CRDT). Any node can update the value without coordination, and all
-   * replicas converge. The value stays in memory until no node has it open.
+   * replicas converge.
+   *
+   * A node with a `dataDir` keeps the value there, and reads it in the background: `ready()` waits for that, and rejects
+   * if it fails. Without a `dataDir`, the value stays in memory until no node has it open.
    *
    * @param name - 1 to 128 bytes of UTF-8.
    * @param type - The CRDT class, such as `GCounter`, `OrSet` or `LwwMap`. It must be the same on every node.
@@ -39,7 +42,7 @@ export interface CrdtApi {
    * const flags = node.crdt('flags', LwwMap)
    * flags.value.set('dark-mode', true)
    */
-  crdt<S extends CrdtState<S>, Api>(name: string, type: Crdt<S, Api>, options?: CrdtOptions): ReplicatedValue<Api>
+  crdt<S extends CrdtState<S>, Api>(name: string, type: Crdt<S, Api>, options?: OpenCrdtOptions): ReplicatedValue<Api>
 }
 
 /**
@@ -66,7 +69,7 @@ export function crdt(...none: []): Plugin<CrdtApi> {
       const open = <S extends CrdtState<S>>(
         name: string,
         type: Crdt<S, unknown>,
-        options: CrdtOptions = {},
+        options: OpenCrdtOptions | DurableCrdtOptions = {},
       ): unknown =>
         isDurable(options) ? registry.openDurable(name, type, options) : registry.open(name, type, options)
       return { crdt: open as CrdtApi['crdt'] }
@@ -74,6 +77,6 @@ export function crdt(...none: []): Plugin<CrdtApi> {
   }
 }
 
-function isDurable(options: Partial<DurableCrdtOptions> | null): options is DurableCrdtOptions {
+function isDurable(options: OpenCrdtOptions | DurableCrdtOptions | null): options is DurableCrdtOptions {
   return typeof options?.durable === 'string'
 }

@@ -20,7 +20,13 @@ export interface CrdtOptions {
   readonly signal?: AbortSignal | undefined
 }
 
-/** The `node.crdt` options for a value that is kept on disk. */
+/** The `node.crdt` options for a value that has no folder of its own. */
+export interface OpenCrdtOptions extends CrdtOptions {
+  /** With `false`, the value stays in memory, even if the node has a `dataDir`. */
+  readonly durable?: false | undefined
+}
+
+/** The `node.crdt` options for a value that is kept in a folder of its own. */
 export interface DurableCrdtOptions extends CrdtOptions {
   /**
    * The folder in which this value is stored. The folder is created if necessary. Each value needs its own folder on

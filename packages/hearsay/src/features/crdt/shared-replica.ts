@@ -1,12 +1,13 @@
 import { HearsayError } from 'hearsay-common'
-import type { RecordStorage } from '../../core/record-storage.ts'
 import { type LeaveOptions, type UnconfirmedState } from '../../node/leave.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { missingFindings, replicaCheck } from '../../plugin-api/ready.ts'
 import { SiblingCopies } from '../../plugin-api/sibling-copies.ts'
 import type { Finding } from '../../transport/ports.ts'
+import { LateFolder } from './late-folder.ts'
 import type { CrdtReplicator } from './protocol/crdt-replicator.ts'
 import type { HandoverFailure } from './protocol/events.ts'
+import type { SavedValue } from './protocol/ports.ts'
 import type { Crdt, CrdtState } from './protocol/types/crdt.ts'
 import { Escrow } from './protocol/types/escrow.ts'
 import type { CrdtReplica } from './protocol/types/replica.ts'
@@ -31,12 +32,12 @@ export type UntypedSharedReplica = Omit<SharedReplica<never, unknown>, 'type' | 
 /** One CRDT replica. All of this node's handles with the same name share it. */
 export class SharedReplica<S extends CrdtState<S>, Api> {
   readonly type: Crdt<S, Api>
-  readonly folder: ValueFolder<S> | undefined
+  readonly folder: ValueFolder<S> | LateFolder<S> | undefined
   /** Resolves with the outcome of the handover, once the replica is closed. */
   readonly result: Promise<UnconfirmedState | undefined>
   /** Resolves when the replica is closed and its folder is unlocked. */
   readonly released: Promise<void>
-  readonly siblings: SiblingCopies
+  siblings: SiblingCopies
   readonly #context: PluginContext
   readonly #replicator: CrdtReplicator
   readonly #name: string
@@ -57,28 +58,21 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
     replicator: CrdtReplicator,
     name: string,
     type: Crdt<S, Api>,
-    folder: ValueFolder<S> | undefined,
+    folder: ValueFolder<S> | LateFolder<S> | undefined,
   ) {
     this.#context = context
     this.#replicator = replicator
     this.#name = name
     this.type = type
     this.folder = folder
-    this.#replica = replicator.open(
-      name,
-      type,
-      folder && { state: folder.state, pieces: folder.pieces, journal: folder },
-    )
+    const opened = folder instanceof LateFolder ? undefined : folder
+    this.#replica = replicator.open(name, type, folder && { ...opened?.takeContent(), journal: folder })
     const { value } = this.#replica
     this.#stranded = value instanceof Escrow ? new StrandedMonitor(context, name, value) : undefined
     this.released = this.#closed.promise.then(() => folder?.close())
     this.result = this.#result()
-    this.siblings = new SiblingCopies(context, folder?.storage, {
-      isClosed: () => !this.isOpen,
-      peers: () => replicator.syncOf(name)?.peers.live.map(({ id }) => id) ?? [],
-      sync: () => this.#sync(),
-      merge: (other) => this.#mergeCopy(other),
-    })
+    this.siblings = this.#siblingsOf(opened)
+    if (folder instanceof LateFolder) folder.load((saved, late) => this.#restore(saved, late))
   }
 
   get id(): string {
@@ -103,6 +97,7 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
 
   get finding(): Finding | undefined {
     if (!this.isOpen) return undefined
+    if (this.folder instanceof LateFolder && this.folder.isLoading) return this.folder.finding
     return this.#isSynced ? this.#stranded?.finding : missingFindings(this)[0]
   }
 
@@ -182,13 +177,31 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
     })
   }
 
-  catchUp(): Promise<void> {
-    return this.siblings.catchUp()
+  async catchUp(): Promise<void> {
+    if (this.folder instanceof LateFolder) await this.folder.loaded()
+    await this.siblings.catchUp()
   }
 
-  async #mergeCopy(other: RecordStorage): Promise<boolean> {
+  #restore(saved: SavedValue<S>, folder: ValueFolder<S>): void {
+    if (this.#phase === 'closed') return
+    this.siblings = this.#siblingsOf(folder)
+    this.#context.run(() => {
+      this.#replica.restore(saved)
+      this.#replicator.onRestored(this.#name)
+    })
+  }
+
+  #siblingsOf(folder: ValueFolder<S> | undefined): SiblingCopies {
+    return new SiblingCopies(this.#context, folder?.storage, {
+      isClosed: () => !this.isOpen,
+      peers: () => this.#replicator.syncOf(this.#name)?.peers.live.map(({ id }) => id) ?? [],
+      sync: () => this.#sync(),
+      merge: (other) => this.#mergeCopy(folder?.rowsOf(other)),
+    })
+  }
+
+  async #mergeCopy(rows: Iterable<Uint8Array> | undefined): Promise<boolean> {
     const context = this.#context
-    const rows = this.folder?.rowsOf(other)
     for (const row of rows ?? []) {
       if (!this.isOpen || !context.run(() => this.#replicator.syncOf(this.#name)?.mergeSaved(row))) return false
       await new Promise<void>((resolve) => context.host.defer(resolve))
@@ -208,7 +221,10 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
   async #flush(): Promise<void> {
     const { folder } = this
     if (folder === undefined)
-      throw new HearsayError('ERR_UNSUPPORTED', `value "${this.#name}" is not durable: open it with the durable option`)
+      throw new HearsayError(
+        'ERR_UNSUPPORTED',
+        `value "${this.#name}" is not durable: set dataDir, or durable to a folder`,
+      )
     if (this.#replica.writerIds.hasDraft) await new Promise<void>((resolve) => this.#flushing.push(resolve))
     this.#context.run(() => this.#replicator.flush())
     await new Promise<void>((resolve) => folder.whenSaved(resolve))

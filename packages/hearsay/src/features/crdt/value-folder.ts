@@ -4,12 +4,12 @@ import type { RecordStorage, StorageWrite } from '../../core/record-storage.ts'
 import type { ClosableStorage } from '../../host/host.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { diskMonitor } from '../../plugin-api/disk-monitor.ts'
-import { openDurableFolder } from '../../plugin-api/durable-folder.ts'
+import type { ReplicaFolder } from '../../plugin-api/replica-folder.ts'
 import { ReserveFile } from '../../plugin-api/reserve-file.ts'
 import { runInTurns } from '../../plugin-api/turn.ts'
 import { PieceSet } from './protocol/piece-set.ts'
 import { encodePieces, PieceError, verifyPieces } from './protocol/pieces.ts'
-import type { ValueJournal } from './protocol/ports.ts'
+import type { SavedValue, ValueJournal } from './protocol/ports.ts'
 import { type Crdt, type CrdtState, decodeState, encodeState } from './protocol/types/crdt.ts'
 
 /** The format version. The format is described in docs/reference/wire.md. */
@@ -36,15 +36,12 @@ interface Header {
 /** The state of a CRDT in a data folder: a snapshot, followed by a log of deltas. */
 export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
   readonly path: string
-  /** The state that was loaded from the folder. The replica updates it in place. */
-  readonly state: S
-  /** In strict mode, the signed deltas that make up `state`. */
-  readonly pieces: PieceSet<S> | undefined
   /** The current storage error, or undefined if the storage works. */
   failure: HearsayError | undefined
   readonly storage: ClosableStorage
   readonly #context: PluginContext
   readonly #header: Header
+  #content: SavedValue<S> | undefined
   readonly #reserve: ReserveFile
   /** The deltas that are being written. If the storage fails, they go to the reserve file. */
   readonly #saving = new Set<Uint8Array>()
@@ -59,16 +56,17 @@ export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
 
   /**
    * Reads a folder, or creates it. A folder with invalid contents is left unmodified.
-   * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_CORRUPT`, `ERR_UNSUPPORTED`, or an error of `openDurableFolder`.
+   * @throws {HearsayError} `ERR_BAD_OPTION`, `ERR_CORRUPT`, `ERR_UNSUPPORTED`, or an error of `place.open()`.
    */
   static async open<S extends CrdtState<S>>(
     context: PluginContext,
-    path: string,
+    place: ReplicaFolder,
     name: string,
     type: Crdt<S, unknown>,
   ): Promise<ValueFolder<S>> {
+    const { path } = place
     let folder: ValueFolder<S> | undefined
-    const storage = await openDurableFolder(context, path, (error) => folder && folder.#fail(error))
+    const storage = await place.open((error) => folder && folder.#fail(error))
     try {
       const opened = new ValueFolder(context, path, storage, name, type)
       folder = opened
@@ -103,11 +101,10 @@ export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
     this.path = path
     this.storage = storage
     this.#reserve = new ReserveFile(context.host.files, storage.copy?.folder ?? path)
-    this.state = new type.State()
     const stored = readHeader(storage, path)
     const pieces = context.trust && new PieceSet(type, { signatures: context.trust, name })
     const version = pieces ? SIGNED_VERSION : FORMAT_VERSION
-    this.pieces = pieces
+    this.#content = { state: new type.State(), pieces }
     this.#header = stored ?? { version, name, kind: type.kind, first: 0, next: 0 }
     if (this.#header.version > version)
       throw new HearsayError('ERR_UNSUPPORTED', `the folder ${path} was written in strict mode: set the strict option`)
@@ -116,6 +113,13 @@ export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
       throw badOption(
         `the folder ${path} holds the value "${stored.name}" (${stored.kind}), not "${name}" (${type.kind}): give each value its own folder`,
       )
+  }
+
+  /** Returns the state that was loaded. Call it once: the replica takes the state over. */
+  takeContent(): SavedValue<S> {
+    const content = this.#content as SavedValue<S>
+    this.#content = undefined
+    return content
   }
 
   /** Returns the rows of another worker's copy, or undefined if it has another value or format. */
@@ -131,18 +135,18 @@ export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
 
   *#load(type: Crdt<S, unknown>): Steps {
     const storage = this.storage
-    const pieces = this.pieces
+    const { pieces, state } = this.#content as SavedValue<S>
     const version = pieces ? SIGNED_VERSION : FORMAT_VERSION
     for (let row = this.#header.first; row < this.#header.next; row++) {
       const bytes = verified(storage.get(keyOf(row)), `row ${row}`)
-      if (pieces === undefined || this.#header.version < version) this.state.merge(decodeState(type, bytes))
-      else pieces.add(yield* verifyPieces(pieces.scope, bytes), (delta) => this.state.merge(delta))
+      if (pieces === undefined || this.#header.version < version) state.merge(decodeState(type, bytes))
+      else pieces.add(yield* verifyPieces(pieces.scope, bytes), (delta) => state.merge(delta))
       if (row === this.#header.first) this.#snapshotBytes = bytes.length
       else this.#logBytes += bytes.length + ROW_COST
     }
     if (pieces === undefined || this.#header.version === version) return
     // The piece has no author, so that the equal states of several folders are kept once.
-    const snapshot = encodePieces([pieces.sign({ author: '', first: 0, last: 0, delta: encodeState(this.state) })])
+    const snapshot = encodePieces([pieces.sign({ author: '', first: 0, last: 0, delta: encodeState(state) })])
     this.#header.version = version
     this.#logBytes = Number.POSITIVE_INFINITY
     this.append(snapshot, { encode: () => snapshot })
@@ -150,13 +154,18 @@ export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
 
   /** Merges the deltas that an earlier process could not write to the storage, and writes them. */
   *#loadUnsaved(type: Crdt<S, unknown>, deltas: readonly Uint8Array[]): Steps {
-    const { pieces, state } = this
+    const { pieces, state } = this.#content as SavedValue<S>
     for (const bytes of deltas) {
       if (pieces === undefined) state.merge(decodeState(type, bytes))
       else pieces.add(yield* verifyPieces(pieces.scope, bytes), (delta) => state.merge(delta))
-      this.#logBytes += bytes.length + ROW_COST
-      this.#write([[keyOf(this.#header.next++), withChecksum(bytes)]])
+      this.appendRow(bytes)
     }
+  }
+
+  /** Like {@link append}, but never replaces the log with a snapshot. */
+  appendRow(delta: Uint8Array): void {
+    this.#logBytes += delta.length + ROW_COST
+    this.#write([[keyOf(this.#header.next++), withChecksum(delta)]])
   }
 
   get hasFailed(): boolean {

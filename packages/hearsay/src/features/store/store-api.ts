@@ -25,10 +25,11 @@ export interface OpenStoreOptions<T = Uint8Array> extends Overrides<StoreOptions
    */
   readonly codec?: CodecOption<T> | undefined
   /**
-   * Where to persist the records: a folder or a custom storage. A folder requires `npm install lmdb`. By default,
-   * records are kept in memory, and a restarted node recovers them from any peer that has the store open.
+   * Where to persist the records: a folder or a custom storage. A folder requires `npm install lmdb`. With `false`, the
+   * records are kept in memory, and a restarted node recovers them from any peer that has the store open. Default: the
+   * node's `dataDir`, or `false` if it has none.
    */
-  readonly durable?: string | ClosableStorage | undefined
+  readonly durable?: string | ClosableStorage | false | undefined
   /**
    * Conflict resolution for concurrent writes, per key prefix. The longest matching prefix applies. Default:
    * `'last-writer'`.

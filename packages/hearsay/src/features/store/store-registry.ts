@@ -15,9 +15,9 @@ import type { Drain } from '../../node/leave.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { nameOf } from '../../plugin-api/context.ts'
 import { type DiskMonitor, diskMonitor } from '../../plugin-api/disk-monitor.ts'
-import { openDurableFolder } from '../../plugin-api/durable-folder.ts'
 import { openedWith, reuse, handleContext, subjectOf } from '../../plugin-api/handle.ts'
 import { missingFindings } from '../../plugin-api/ready.ts'
+import { defaultFolder, namedFolder } from '../../plugin-api/replica-folder.ts'
 import { ReserveFile } from '../../plugin-api/reserve-file.ts'
 import { runInTurns } from '../../plugin-api/turn.ts'
 import { rendezvous } from '../../replication/rendezvous/index.ts'
@@ -150,10 +150,11 @@ export class StoreRegistry {
     try {
       await previous?.released
       const { durable } = options
-      const onFailure = (error: Error): void => this.#onFailure(name, durable as string, error)
-      const isFolder = typeof durable === 'string'
-      const storage = isFolder ? await openDurableFolder(this.#context, durable, onFailure) : durable
-      return openedWith(await this.#register(name, checked, storage, isFolder ? durable : undefined), options)
+      const named = typeof durable === 'string' ? namedFolder(this.#context, durable) : undefined
+      const folder = durable === undefined ? defaultFolder(this.#context, 'stores', name) : named
+      const opened = folder && (await folder.open((error) => this.#onFailure(name, folder.path, error)))
+      const storage = typeof durable === 'object' ? durable : opened
+      return openedWith(await this.#register(name, checked, storage, folder?.path), options)
     } finally {
       this.#opening.delete(name)
       onOpened()

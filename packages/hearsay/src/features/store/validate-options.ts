@@ -80,7 +80,11 @@ export function validateStoreOptions<T>(
 const OPEN_RULES: Rules<OpenStoreOptions> = {
   ...typesOf(STORE_DEFAULTS),
   codec: CODEC,
-  durable: [matching(/./s, 'the path of a folder'), withMethods('a storage object', 'get', 'entries', 'write')],
+  durable: [
+    matching(/./s, 'the path of a folder'),
+    withMethods('a storage object', 'get', 'entries', 'write'),
+    choices(false),
+  ],
   conflicts: 'object',
   priorities: 'object',
   policy: POLICY,

@@ -24,6 +24,7 @@ import {
   type Shape,
   textUpTo,
 } from '../../plugin-api/shape.ts'
+import { secretCopyName } from '../../plugin-api/shared-folder.ts'
 import { decodeBounded, encodeStructured } from '../../plugin-api/structured-codec.ts'
 import { RemoteError, type RpcApi, rpc } from '../rpc/index.ts'
 import type { StrongRange, StrongStore, StrongTransaction } from './api.ts'
@@ -43,8 +44,8 @@ export interface EmbeddedStoreOptions {
   /** The name of the one node that holds the data. Set this option to the same value on all nodes. */
   readonly server: string
   /**
-   * The folder in which the `server` node saves the data. Default: none, so a restart of that node loses all keys and
-   * leases.
+   * The folder in which the `server` node saves the data. Default: a folder in that node's `dataDir`. Without either,
+   * a restart of that node loses all keys and leases.
    */
   readonly path?: string | undefined
   /** The maximum size of the data. All data is kept in memory. Default: 256 MiB. */
@@ -116,8 +117,16 @@ export function embeddedStore(options: EmbeddedStoreOptions): Plugin<EmbeddedSto
   }
 }
 
-function serve(context: Context, requests: RpcApi, path: string | undefined, maxBytes: number): void {
-  const { host, node } = context
+/** Returns the store's folder below `parent`, which is in the data directory. */
+function defaultPath(host: Context['host'], parent: string): string {
+  const names = host.files.statSync(parent) === undefined ? [] : host.files.listSync(parent)
+  return host.files.resolve(`${parent}/${names.find((name) => name.startsWith('worker-')) ?? secretCopyName(host)}`)
+}
+
+function serve(context: Context, requests: RpcApi, folder: string | undefined, maxBytes: number): void {
+  const { host, node, settings } = context
+  const parent = folder === undefined && settings.dataDir !== undefined && `${settings.dataDir}/strong-store`
+  const path = parent === false ? folder : defaultPath(host, parent)
   let storage: ClosableStorage | undefined
   let engine: StrongEngine | undefined
   const disk = context.use(diskMonitor())
@@ -131,6 +140,7 @@ function serve(context: Context, requests: RpcApi, path: string | undefined, max
     context.warn({ code: 'ERR_FILE', message, peer: 'embedded store', cause: error })
   }
   const start = async (): Promise<void> => {
+    if (parent !== false) await host.files.createFolder(parent)
     if (path !== undefined) storage ??= await openDurableFolder(context, path, onFailure, false)
     if (node.isClosed) return storage?.close?.()
     const started = (engine = new StrongEngine(host, storage, maxBytes))

@@ -9,14 +9,14 @@ import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { LmdbStorage } from './lmdb-storage.ts'
 
 /** Runs a scenario until its process ends by itself, and returns the number of keys that it has stored. */
-async function keysAfter(scenario: string): Promise<number> {
+async function keysAfter(scenario: string, output: string | RegExp = /^done\n$/): Promise<number> {
   const folder = await mkdtemp(join(tmpdir(), 'hearsay-store-'))
   const script = builtScript('test/features/store/durability/commit-thread-process.js')
   const child = new TestProcess(process.execPath, [script, scenario, folder], { UV_THREADPOOL_SIZE: '4' })
   try {
     await waitUntil('the process has exited', () => child.child.exitCode !== null, { seen: () => child.output })
     await child.closed
-    expect(child.output).toBe('done\n')
+    expect(child.output).toMatch(output)
     const storage = await LmdbStorage.open(join(folder, 'a'), { onFailure() {} })
     const { length } = keysOf(storage)
     await storage.close()
@@ -41,7 +41,7 @@ describe('the commit thread', () => {
     expect(await keysAfter('false exit')).toBe(1)
   })
 
-  it('is not needed by a storage in a worker thread', async () => {
-    expect(await keysAfter('worker')).toBe(1)
+  it('is not needed by a storage in a worker thread, which warns', async () => {
+    expect(await keysAfter('worker', /cannot use its commit thread: the node itself runs in a worker thread/)).toBe(1)
   })
 })

@@ -1,8 +1,12 @@
 import { statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { scheduler } from 'node:timers/promises'
+import { fileURLToPath } from 'node:url'
 import { isMainThread, Worker } from 'node:worker_threads'
+import { errorMessage } from 'hearsay-common'
+import type { RootDatabaseOptions } from 'lmdb'
 import type { StorageWrite } from '../../core/record-storage.ts'
+import { type CommitFailure, commitProgram, type CommitRequest, type CommitSetup } from './commit-program.ts'
 import { keyEncoder } from './lmdb-codec.ts'
 import type { WriteBuffer } from './write-buffer.ts'
 
@@ -20,68 +24,34 @@ const EXITING = 2
 /** The record length that marks a deleted key. */
 const DELETED = -1
 
-/**
- * The thread's program. It is text, so that a bundle needs no extra file. It refuses a second copy of the native module,
- * because two copies in one process would break each other's file locks.
- */
-const SOURCE = `
-const { parentPort, workerData: { state, url, script, envs } } = require('node:worker_threads')
-const databases = new Map()
-const commands = {
-  open(id, { path, inode, options }) {
-    const library = url?.startsWith('file:') && require('node:url').fileURLToPath(url)
-    const lmdb = require(require.resolve('lmdb', { paths: [library, script, '.'].filter(Boolean) }))
-    if (envs === undefined || envs !== globalThis.__lmdb_envs__) throw new Error('found another copy of lmdb')
-    if (require('node:fs').statSync(path).ino !== inode) throw new Error('the file was replaced')
-    databases.set(id, lmdb.open(path, { ...options, encoding: 'binary', keyEncoding: 'binary' }))
-  },
-  commit(id, bytes) {
-    const database = databases.get(id)
-    const view = new DataView(bytes.buffer)
-    database.transactionSync(() => {
-      for (let at = 0; at < bytes.length; ) {
-        const keyLength = view.getInt32(at)
-        const length = view.getInt32(at + 4)
-        const key = bytes.subarray((at += 8), (at += keyLength))
-        if (length === ${DELETED}) database.remove(key)
-        else database.put(key, bytes.subarray(at, (at += length)))
-      }
-    })
-  },
-  close(id) {
-    databases.get(id)?.close()
-    databases.delete(id)
-  },
-}
-parentPort.on('message', ([command, id, argument]) => {
-  while (Atomics.compareExchange(state, 0, 0, ${BUSY}) !== 0) Atomics.wait(state, 0, ${EXITING})
-  let failure
-  try {
-    commands[command](id, argument)
-  } catch (error) {
-    failure = { message: error.message, code: error.code }
-  }
-  Atomics.sub(state, 0, ${BUSY})
-  Atomics.notify(state, 0)
-  parentPort.postMessage(failure)
-})`
+const SOURCE = `const { parentPort, workerData } = require('node:worker_threads')
+;(${String(commitProgram)})(require, parentPort, workerData)`
 
 let running: CommitThread | undefined
 let lastId = 0
+let hasWarned = false
 
 /**
  * Opens a database on the commit thread, which starts if necessary. The caller must already have the database open.
- * Returns undefined if the thread cannot be used. See "The commit thread" in `README.md`.
+ * Warns and returns undefined if the thread cannot be used. See "The commit thread" in `README.md`.
  */
-export async function openOnThread(path: string, options: object): Promise<ThreadWriter | undefined> {
-  if (!isMainThread) return undefined
+export async function openOnThread(path: string, options: RootDatabaseOptions): Promise<ThreadWriter | undefined> {
   try {
+    if (!isMainThread) throw new Error('the node itself runs in a worker thread')
     const inode = statSync(path).ino
     running ??= new CommitThread()
     return await running.open({ path: resolve(path), inode, options })
-  } catch {
+  } catch (error) {
+    warnOfPool(error)
     return undefined
   }
+}
+
+function warnOfPool(cause: unknown): void {
+  const problem = `writes to the disk share libuv's thread pool, where password hashing can delay them`
+  const warning = `${problem}, because hearsay cannot use its commit thread: ${errorMessage(cause)}`
+  if (!hasWarned) process.emitWarning(warning, { type: 'HearsayWarning', code: 'ERR_UNSUPPORTED' })
+  hasWarned = true
 }
 
 /** A thread that commits for all databases of the process. It ends when the last one closes. */
@@ -89,31 +59,41 @@ class CommitThread {
   readonly #state = new Int32Array(new SharedArrayBuffer(4))
   readonly #worker: Worker
   /** The callbacks of the unanswered requests, in order. */
-  readonly #pending: ((failure: object | undefined) => void)[] = []
+  readonly #pending: ((failure: CommitFailure | undefined) => void)[] = []
   #databases = 0
 
   constructor() {
-    const envs: unknown = Reflect.get(globalThis, '__lmdb_envs__') // an address in the native module
+    const url = import.meta.url as string | undefined // some bundlers leave it out
+    const library = url?.startsWith('file:') === true ? fileURLToPath(url) : undefined
+    const { cache } = process.getBuiltinModule('module').createRequire(process.execPath)
+    const workerData: CommitSetup = {
+      state: this.#state,
+      flags: { busy: BUSY, exiting: EXITING },
+      deleted: DELETED,
+      origins: [library, process.argv[1], '.'].filter((origin) => origin !== undefined),
+      addons: Object.keys(cache).filter((file) => file.endsWith('.node')),
+    }
     this.#worker = new Worker(SOURCE, {
       eval: true,
-      workerData: { state: this.#state, url: import.meta.url, script: process.argv[1], envs },
+      workerData,
       // The application's preloaded modules must not run again.
       execArgv: [],
       env: {},
       resourceLimits: { maxYoungGenerationSizeMb: 2 },
     })
-    this.#worker.on('message', (failure: object | undefined) => {
+    this.#worker.on('message', (failure: CommitFailure | undefined) => {
       this.#pending.shift()?.(failure)
       if (this.#pending.length === 0) this.#worker.unref()
     })
     this.#worker.on('error', ({ message }) => {
+      warnOfPool(message)
       this.#retire()
       for (const settle of this.#pending.splice(0)) settle({ message })
     })
     process.prependListener('exit', this.#pause) // another listener could end the process at once
   }
 
-  async open(file: object): Promise<ThreadWriter | undefined> {
+  async open(file: Extract<CommitRequest, { 0: 'open' }>[2]): Promise<ThreadWriter> {
     const id = ++lastId
     this.#databases++
     const commit = (writes: WriteBuffer): Promise<void> | undefined => {
@@ -123,7 +103,7 @@ class CommitThread {
     }
     return this.#request(['open', id, file]).then(
       () => ({ commit, close: () => this.#close(id) }),
-      () => this.#close(id).then(() => undefined),
+      (error: unknown) => this.#close(id).then(() => Promise.reject(error)),
     )
   }
 
@@ -134,7 +114,7 @@ class CommitThread {
     await this.#worker.terminate()
   }
 
-  #request(message: readonly unknown[], transfer?: ArrayBuffer[]): Promise<void> {
+  #request(message: CommitRequest, transfer?: ArrayBuffer[]): Promise<void> {
     return new Promise((done, fail) => {
       this.#worker.postMessage(message, transfer)
       this.#worker.ref()

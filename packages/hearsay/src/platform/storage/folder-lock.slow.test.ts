@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { WRITE_GUARDS } from 'hearsay-common/node'
-import { afterAll, describe, expect, it } from 'vitest'
+import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
 import { TestProcess } from '../../../../../test/support/child-process.ts'
 import { builtScript } from '../../../../../test/support/project.ts'
 import { waitUntil } from '../../../../../test/support/wait-until.ts'
@@ -34,7 +34,7 @@ describe.for([
       expect(locks.filter(Boolean)).toHaveLength(1)
       expect(await isLocked(folder)).toBe(true)
       await locks.find(Boolean)?.close()
-      expect([await isLocked(folder), readdirSync(folder)]).toEqual([false, []])
+      expect([await isLocked(folder), readdirSync(folder)]).toEqual([false, ['lock']])
     }
   })
 
@@ -51,10 +51,46 @@ describe.for([
     const holder = runWithLock(folder, "await tryLock(folder); console.log('held'); setInterval(() => {}, 1000)")
     await waitUntil('the lock is held', () => holder.output.includes('held'))
     await holder.pause()
+    expect([await isLocked(folder), await tryLock(folder)]).toEqual([true, undefined])
+    await holder.kill()
+    expect(await isLocked(folder)).toBe(false)
+  })
+
+  it('stays with a process that copies its own folder, and does not pass to its child', async () => {
+    const folder = createFolder()
+    const script = `await tryLock(folder)
+      fs.cpSync(folder, folder + '-copy', { recursive: true })
+      const { pid } = (await import('node:child_process')).spawn('sleep', ['600'], { stdio: 'ignore' })
+      console.log('child', pid)`
+    const holder = runWithLock(folder, script)
+    await waitUntil('the child is running', () => /child \d+\n/.test(holder.output))
+    onTestFinished(() => void process.kill(Number(/child (\d+)/.exec(holder.output)?.[1])))
+    expect([await isLocked(folder), await isLocked(`${folder}-copy`)]).toEqual([true, false])
+    await holder.kill()
+    expect(await isLocked(folder)).toBe(false)
+  })
+
+  it('stays with a paused process of version 0.6, and removes its socket once it has been killed', async () => {
+    const folder = createFolder()
+    const script = `process.chdir(folder)
+      ;(await import('node:net')).createServer().listen('lock-0123456789abcdef', () => console.log('held'))`
+    const holder = runWithLock(folder, script)
+    await waitUntil('the lock is held', () => holder.output.includes('held'))
+    await holder.pause()
     for (let i = 0; i < 600; i++) expect(await tryLock(folder)).toBeUndefined() // more than the socket's backlog
+    expect(await isLocked(folder)).toBe(true)
     await holder.kill()
     await (await tryLock(folder))?.close()
-    expect(readdirSync(folder)).toEqual([])
+    expect(readdirSync(folder)).toEqual(['lock'])
+  })
+
+  // regression: project-mounted-from-a-mac-never-starts
+  it('needs no socket in the folder', async () => {
+    const folder = createFolder()
+    const lock = await tryLock(folder)
+    const entries = readdirSync(folder, { withFileTypes: true })
+    await lock?.close()
+    expect(entries.map((entry) => entry.isFile())).toEqual([true])
   })
 
   it('excludes other processes', async () => {

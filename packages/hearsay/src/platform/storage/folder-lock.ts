@@ -1,37 +1,48 @@
 /**
- * An exclusive lock on a folder. The holder listens on a Unix socket in the folder, so the lock works between
- * containers, and the kernel ends it with its process. See README.md.
+ * An exclusive lock on a folder. It is the system's lock on a file in the folder, so it works between containers, and
+ * the kernel ends it with its process. See README.md.
  */
 import { createHash, randomBytes, randomInt } from 'node:crypto'
 import { once } from 'node:events'
-import { existsSync, realpathSync } from 'node:fs'
-import { chmod, open, readdir, rm, symlink } from 'node:fs/promises'
+import { closeSync, constants, existsSync, open as openFile, realpathSync } from 'node:fs'
+import { open, readdir, rm, symlink } from 'node:fs/promises'
 import { connect, createServer } from 'node:net'
 import { join, resolve } from 'node:path'
+import { promisify } from 'node:util'
 import { HearsayError, shellQuote } from 'hearsay-common'
 import { fileError, PRIVATE_FILE_MODE } from 'hearsay-common/io'
 import { createFolder, errorCode, sleep } from 'hearsay-common/node'
 import type { Lock } from '../../host/host.ts'
+import { loadSystemCalls } from './system-calls.ts'
 
+/** The empty file that is locked. It is never removed, because two processes could then lock different files. */
+const LOCK_FILE = 'lock'
+/** A process of version 0.6 holds a folder by listening on such a Unix socket. */
 const SOCKET_NAME = /^lock-[\da-f]{16}$/
 /** The longest path of a folder whose sockets fit into `sockaddr_un` on every system. */
 const MAX_FOLDER_BYTES = 80
-const MAX_BACKOFF_MS = 20
+/** How often to try while other processes are only asking whether the lock is held. One of them may be paused. */
+const ATTEMPTS = { max: 100, maxBackoffMs: 10 } as const
 const IS_WINDOWS = process.platform === 'win32'
 
+/** Returns a bare descriptor, because the garbage collector would close a `FileHandle`. */
+const openDescriptor = promisify(openFile)
+
 /**
- * Locks a folder, and creates it if necessary. Resolves with undefined if another caller has the lock, or is about to.
- * @throws {HearsayError} `ERR_NO_SUCH_FILE` if the parent folder does not exist; `ERR_DISK_FULL`; `ERR_FILE`.
+ * Locks a folder, and creates it if necessary. Resolves with undefined if another caller has the lock.
+ * @throws {HearsayError} `ERR_NO_SUCH_FILE` if the parent folder does not exist; `ERR_DISK_FULL`; `ERR_FILE`;
+ *   `ERR_UNSUPPORTED`.
  * @example
  * const lock = await tryLock('lock')
  * await lock?.close()
  */
 export async function tryLock(folder: string): Promise<Lock | undefined> {
   try {
-    for (; !(await isLocked(folder)); await sleep(randomInt(MAX_BACKOFF_MS))) {
+    for (let attempt = 0; attempt < ATTEMPTS.max && !(await isLocked(folder)); attempt++) {
       await createFolder(resolve(folder)) // it flushes the disk, which a caller that polls a held lock must not do
-      const lock = await (IS_WINDOWS ? listen(pipeOf(folder)) : contend(folder))
+      const lock = await (IS_WINDOWS ? listen(pipeOf(folder)) : lockFile(folder))
       if (lock !== undefined) return lock
+      await sleep(randomInt(ATTEMPTS.maxBackoffMs))
     }
     return undefined
   } catch (cause) {
@@ -42,33 +53,48 @@ export async function tryLock(folder: string): Promise<Lock | undefined> {
   }
 }
 
-/** Returns whether a folder is locked. Changes nothing, and needs no response from the holder. */
+/** Returns whether a folder is locked. Changes nothing, and needs no response from the holder. Rejects if in doubt. */
 export async function isLocked(folder: string): Promise<boolean> {
-  if (!existsSync(folder)) return false
-  return IS_WINDOWS ? isListening(pipeOf(folder)) : hasListener(folder, await listSockets(folder))
+  if (IS_WINDOWS) return existsSync(folder) && isListening(pipeOf(folder))
+  const system = await loadSystemCalls()
+  const fd = await openDescriptor(join(folder, LOCK_FILE), 'r').catch(unlessMissing)
+  try {
+    if (fd !== undefined && !(system.flock(fd, 'shared') && system.flock(fd, 'unlock'))) return true
+  } finally {
+    if (fd !== undefined) closeSync(fd)
+  }
+  return hasListener(folder, await listSockets(folder))
 }
 
-/**
- * Listens on a socket with a new name, and only then looks for others. Of two contenders, at least one therefore sees
- * the other, and withdraws.
- */
-async function contend(folder: string): Promise<Lock | undefined> {
-  const own = `lock-${randomBytes(8).toString('hex')}`
-  const path = resolve(folder, own)
-  const socket = await withShortPath(folder, (short) => listen(join(short, own)))
-  // The path that the socket was bound to may no longer lead to the folder, so Node.js cannot remove the file.
-  const close = (): Promise<void> => remove(path).then(() => socket?.close())
+async function lockFile(folder: string): Promise<Lock | undefined> {
+  const system = await loadSystemCalls()
+  const flags = constants.O_RDWR | constants.O_CREAT | constants.O_NOFOLLOW
+  const fd = await openDescriptor(join(folder, LOCK_FILE), flags, PRIVATE_FILE_MODE)
+  let isOpen = true
+  const close = async (): Promise<void> => {
+    if (!isOpen) return
+    isOpen = false
+    try {
+      system.flock(fd, 'unlock') // a child process shares the lock between its fork and its exec
+    } finally {
+      closeSync(fd)
+    }
+  }
   let lock: Lock | undefined
   try {
-    const others = (await listSockets(folder)).filter((name) => name !== own)
-    // An earlier holder may have removed the new socket as stale, in the instant before it began to listen.
-    if ((await hasListener(folder, others)) || !existsSync(path)) return undefined
-    await chmod(path, PRIVATE_FILE_MODE)
-    await Promise.all(others.map((name) => remove(join(folder, name))))
+    if (!system.flock(fd, 'exclusive')) return undefined
+    const sockets = await listSockets(folder)
+    if (await hasListener(folder, sockets)) return undefined
+    await Promise.all(sockets.map((name) => remove(join(folder, name))))
     return (lock = { close })
   } finally {
     if (lock === undefined) await close()
   }
+}
+
+function unlessMissing(error: unknown): undefined {
+  if (errorCode(error) === 'ENOENT') return undefined
+  throw error
 }
 
 /** Resolves with undefined if the address is in use. */
@@ -85,7 +111,7 @@ async function listen(path: string): Promise<Lock | undefined> {
 }
 
 async function listSockets(folder: string): Promise<string[]> {
-  return (await readdir(folder)).filter((name) => SOCKET_NAME.test(name))
+  return ((await readdir(folder).catch(unlessMissing)) ?? []).filter((name) => SOCKET_NAME.test(name))
 }
 
 async function hasListener(folder: string, names: readonly string[]): Promise<boolean> {

@@ -2,14 +2,16 @@ import { access, constants, rename, rm, stat, statfs } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import { HearsayError } from 'hearsay-common'
 import { fileError, PRIVATE_FILE_MODE } from 'hearsay-common/io'
-import { checkPeerVersion, flushFolder, hideFromPrograms, optionalDependencyError } from 'hearsay-common/node'
+import { checkPeerVersion, flushFolder, optionalDependencyError } from 'hearsay-common/node'
 import type { RootDatabase, RootDatabaseOptions } from 'lmdb'
 import type { Lock } from '../../host/host.ts'
+import { RECORDS_FILE } from '../../plugin-api/shared-folder.ts'
 import { openOnThread, type ThreadWriter } from './commit-thread.ts'
 import { tryLock } from './folder-lock.ts'
 import { keyEncoder, recordEncoder } from './lmdb-codec.ts'
 import { assertIntact, inUseError } from './lmdb-integrity.ts'
 import { assertLayout, LAYOUT, LAYOUT_KEY } from './lmdb-layout.ts'
+import { loadSystemCalls } from './system-calls.ts'
 
 /** An open LMDB database. All keys are strings, except for the binary key of the layout version. */
 export type LmdbDatabase = RootDatabase<Uint8Array, string | Uint8Array>
@@ -26,8 +28,6 @@ const OPTIONS: RootDatabaseOptions & { readonly permissionsMode: number; readonl
   /** The file permissions of the database and its lock file. This option is missing from lmdb's type declarations. */
   permissionsMode: PRIVATE_FILE_MODE,
   noSubdir: true,
-  encoder: recordEncoder,
-  keyEncoder,
   /**
    * With `false`, a commit finishes only after it is flushed to disk. With `true`, crash recovery would depend on LMDB
    * detecting a reboot.
@@ -46,8 +46,7 @@ const OPTIONS: RootDatabaseOptions & { readonly permissionsMode: number; readonl
   ...(process.platform === 'linux' && process.arch.endsWith('64') && { mapSize: 2 ** 30 }),
 }
 
-/** The name of the database file in its folder. */
-export const RECORDS_FILE = 'records.mdb'
+const THREAD_OPTIONS: RootDatabaseOptions = { ...OPTIONS, encoding: 'binary', keyEncoding: 'binary' }
 
 /** The error code `MDB_READERS_FULL`. */
 const READERS_FULL = -30_790
@@ -62,7 +61,7 @@ const MIN_FREE_BYTES = 1 << 16
  */
 export async function openDatabase(folder: string): Promise<OpenDatabase> {
   const path = join(folder, RECORDS_FILE)
-  const lmdb = await loadLmdb()
+  const open = await loadLmdb()
   let lock: Lock | undefined
   let database: LmdbDatabase | undefined
   try {
@@ -73,15 +72,14 @@ export async function openDatabase(folder: string): Promise<OpenDatabase> {
     const isNew = !(await exists(path))
     const lockFile = await stat(`${path}-lock`).catch(() => undefined)
     if (isNew || !lockFile?.blocks) await assertFreeSpace(folder) // otherwise, opening allocates nothing
-    if (isNew) await create(lmdb, path)
+    if (isNew) await create(open, path)
     await assertWritableFile(path)
     if (lockFile !== undefined) await assertWritableFile(`${path}-lock`)
     await assertIntact(path)
     await flushFolder(folder)
-    database = lmdb.open(path, OPTIONS) as LmdbDatabase
-    hideFromPrograms(path)
+    database = open(path)
     assertLayout(readLayout(database, path), path)
-    return { database, lock, writer: await openOnThread(path, { ...OPTIONS, encoder: null, keyEncoder: null }) }
+    return { database, lock, writer: await openOnThread(path, THREAD_OPTIONS) }
   } catch (error) {
     await database?.close()
     await lock?.close()
@@ -106,16 +104,21 @@ export async function commit(database: LmdbDatabase, write: () => void): Promise
   await Promise.all([database.batch(write), database.batch(() => {})])
 }
 
-type Lmdb = typeof import('lmdb')
+type OpenLmdb = (path: string) => LmdbDatabase
 
-/** Loads the native module on demand, so that only durable stores need it. */
-export async function loadLmdb(feature = 'a durable store'): Promise<Lmdb> {
+/** Loads the native modules on demand, so that only durable stores need them. Returns a function that opens a file. */
+export async function loadLmdb(feature = 'a durable store'): Promise<OpenLmdb> {
   checkPeerVersion('lmdb', feature)
+  let lmdb: typeof import('lmdb')
   try {
-    return await import('lmdb')
+    lmdb = await import('lmdb')
   } catch (cause) {
     throw optionalDependencyError('lmdb', feature, cause)
   }
+  const open: OpenLmdb = (path) => lmdb.open(path, { ...OPTIONS, encoder: recordEncoder, keyEncoder })
+  if (process.platform === 'win32') return open // there, LMDB's handles are not inheritable
+  const system = await loadSystemCalls()
+  return (path) => system.withoutInheritance(() => open(path)) // LMDB opens its data file without O_CLOEXEC
 }
 
 /** Checks that a file is writable. The lmdb package can crash the process if it fails to open a file. */
@@ -132,12 +135,12 @@ function exists(path: string): Promise<boolean> {
 }
 
 /** Creates the database under a temporary name, so that a crash never leaves a partly written file at `path`. */
-async function create(lmdb: Lmdb, path: string): Promise<void> {
+async function create(open: OpenLmdb, path: string): Promise<void> {
   const tempPath = `${path}-new`
   const clean = () => Promise.all([tempPath, `${tempPath}-lock`].map((file) => rm(file, { force: true })))
   await clean()
   try {
-    const database: LmdbDatabase = lmdb.open(tempPath, OPTIONS)
+    const database = open(tempPath)
     await commit(database, () => void database.put(LAYOUT_KEY, Buffer.of(LAYOUT)))
     await database.close()
     await rename(tempPath, path)

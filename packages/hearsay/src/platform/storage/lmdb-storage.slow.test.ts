@@ -46,19 +46,19 @@ function otherProgram(folder: string, maxReaders: number): TestProcess {
   return new TestProcess(process.execPath, ['-e', script])
 }
 
-/** Expects that opening fails, and that the folder has the same files afterward, none of them written. */
+/** Expects that opening fails, and that the folder has the same files afterward, none of them written, and its lock. */
 async function expectRefusal(folder: string, code: string, message: RegExp): Promise<void> {
-  const describeFile = async (name: string): Promise<unknown> => {
+  const describeFile = async (name: string): Promise<unknown[]> => {
     const path = join(folder, name)
     return [name, (await stat(path)).mtimeMs, await readFile(path, 'base64')]
   }
-  const snapshot = async (): Promise<unknown> => Promise.all((await readdir(folder)).map(describeFile))
+  const snapshot = async (): Promise<unknown[][]> => Promise.all((await readdir(folder)).map(describeFile))
   const before = await snapshot()
   await expect(LmdbStorage.open(folder, { onFailure })).rejects.toMatchObject({
     code,
     message: expect.stringMatching(message),
   })
-  expect(await snapshot()).toEqual(before)
+  expect(await snapshot()).toEqual([['lock', expect.any(Number), ''], ...before.filter(([name]) => name !== 'lock')])
 }
 
 describe('LmdbStorage', () => {
@@ -95,7 +95,7 @@ describe('LmdbStorage', () => {
       expect(keysOf(second)).toEqual(['', '😀'])
       expect(second.get('😀')).toEqual(BYTES)
       await second.close()
-      expect(await readdir(join(folder, 'new'))).toEqual(['records.mdb', 'records.mdb-lock'])
+      expect(await readdir(join(folder, 'new'))).toEqual(['lock', 'records.mdb', 'records.mdb-lock'])
     }))
 
   it('throws ERR_CLOSED after close', () =>

@@ -97,6 +97,11 @@ export class CrdtReplicator implements Layer<CrdtReplicatorMessage> {
     return value.replica
   }
 
+  /** See {@link OpenValue.onRestored}. */
+  onRestored(name: string): void {
+    this.#open.get(name)?.onRestored()
+  }
+
   /** Returns whether a value is open and has finished its first sync. */
   isSynced(name: string): boolean {
     return this.#open.get(name)?.sync.isSynced ?? false

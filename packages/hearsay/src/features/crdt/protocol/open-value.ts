@@ -9,7 +9,7 @@ import type { CrdtReplicatorEvent, HandoverFailure } from './events.ts'
 import { Handover } from './handover.ts'
 import type { CrdtReplicatorMessage } from './messages.ts'
 import { PieceSet } from './piece-set.ts'
-import type { CrdtReplicatorPorts, ValueJournal } from './ports.ts'
+import type { CrdtReplicatorPorts, SavedValue, ValueJournal } from './ports.ts'
 import { ReplicaSurvey } from './replica-survey.ts'
 import { SignedReplica } from './signed-replica.ts'
 import type { Crdt, CrdtState } from './types/crdt.ts'
@@ -87,12 +87,8 @@ export interface ValueHost {
   onClosed(name: string): void
 }
 
-/** The storage of a durable value. */
-export interface DurableValue<S extends CrdtState<S>> {
-  /** The state that was read from the storage. */
-  readonly state: S
-  /** In strict mode, the signed deltas that make up `state`. */
-  readonly pieces?: PieceSet<S> | undefined
+/** The storage of a durable value, with its content if it has been read. */
+export interface DurableValue<S extends CrdtState<S>> extends Partial<SavedValue<S>> {
   readonly journal: ValueJournal
 }
 
@@ -201,6 +197,13 @@ export class OpenValue<S extends CrdtState<S>, Api> {
     this.step(true)
   }
 
+  /** Call when the replica has merged a storage that was read after the value was opened. */
+  onRestored(): void {
+    this.sync.invalidate()
+    this.#onChange()
+    this.step()
+  }
+
   catchUp(): void {
     if (this.sync.isClosing || this.#isAwaited) return
     this.sync.peers.resetRetries()
@@ -286,7 +289,7 @@ export class OpenValue<S extends CrdtState<S>, Api> {
   #step(isPeriodic: boolean): void {
     const { env } = this.#host
     if (isPeriodic) this.#stepPredecessors()
-    if (this.#catchUp !== undefined) this.#stepCatchUp(this.#catchUp, isPeriodic)
+    if (this.#catchUp !== undefined && this.#journal?.isLoading !== true) this.#stepCatchUp(this.#catchUp, isPeriodic)
     const draftMs = this.#idSearch?.step(env.now(), this.#journal !== undefined) ?? Infinity
     if (this.#idSearch !== undefined && draftMs < STEP_INTERVAL_MS)
       this.#draftTimer ??= env.setTimer(draftMs, VALUE_TIMERS.draft, this.id)

@@ -1,6 +1,8 @@
 import type { PeerId } from '../../../core/env.ts'
 import type { Dissemination, PeerDiscovery, Peers } from '../../../core/ports.ts'
 import type { Signatures } from '../../../core/signatures.ts'
+import type { PieceSet } from './piece-set.ts'
+import type { CrdtState } from './types/crdt.ts'
 
 /** The dependencies of a `CrdtReplicator`. */
 export interface CrdtReplicatorPorts {
@@ -28,10 +30,19 @@ export interface CrdtReplicatorPorts {
   isNearby?(peer: PeerId): boolean
 }
 
+/** The content of a durable value's storage. */
+export interface SavedValue<S extends CrdtState<S>> {
+  readonly state: S
+  /** In strict mode, the signed deltas that make up `state`. */
+  readonly pieces?: PieceSet<S> | undefined
+}
+
 /** The log in which a durable replica records its changes. */
 export interface ValueJournal {
   /** Whether the storage is failing. Nothing is saved until it has recovered. */
   readonly hasFailed: boolean
+  /** Whether the replica still lacks the saved state. It must not count as synced until it has that state. */
+  readonly isLoading?: boolean
   /** Records an encoded delta that `replica` has merged. The journal may store a snapshot of `replica` instead. */
   append(delta: Uint8Array, replica: { encode(): Uint8Array }): void
   /** Calls back once all deltas so far are on disk. Also calls back if the storage fails. */

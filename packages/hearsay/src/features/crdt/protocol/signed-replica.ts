@@ -3,6 +3,7 @@ import { MAX_FUTURE_MS } from '../../../replication/clocks/timestamp.ts'
 import type { DeltaBuffer } from './delta-buffer.ts'
 import { type PieceSet, sizeOf } from './piece-set.ts'
 import { encodePieces, MAX_PIECES, type Piece, verifyPieces } from './pieces.ts'
+import type { SavedValue } from './ports.ts'
 import { type Crdt, type CrdtState, decodeState, encodeState } from './types/crdt.ts'
 import { CrdtReplica, type CrdtReplicaOptions } from './types/replica.ts'
 
@@ -67,6 +68,10 @@ export class SignedReplica<S extends CrdtState<S>, Api> extends CrdtReplica<S, A
     const remote = { maxTimestampMs: this.clock.wallMs + MAX_FUTURE_MS }
     const verified = this.#prepared.get(bytes)?.() ?? complete(verifyPieces(pieces.scope, bytes))
     return pieces.add(verified, (delta, size) => this.merge(delta, size, isBestEffort), remote)
+  }
+
+  override restore({ pieces }: SavedValue<S>): void {
+    this.#signing.pieces.add(pieces?.all ?? [], (delta, size) => this.merge(delta, size, false))
   }
 
   override summary(): Uint8Array {

@@ -121,6 +121,14 @@ export class CrdtReplica<S extends CrdtState<S>, Api> implements ReplicaContext<
     return this.merge(decodeState(this.#type, bytes, this.clock.wallMs + MAX_FUTURE_MS), bytes.length, isBestEffort)
   }
 
+  /**
+   * Merges this node's own saved state. Its timestamps are not checked, because the clock may have been set back.
+   * @throws {HearsayError} `ERR_TOO_LARGE` if the merged state would exceed 32 MiB.
+   */
+  restore({ state }: { readonly state: S }): void {
+    this.merge(state, encodeState(state).length, false)
+  }
+
   /** Like {@link receive}, but takes a decoded delta. `bytes` is the delta's encoded size. */
   protected merge(delta: S, bytes: number, isBestEffort: boolean): boolean {
     this.#limits.admitMerge(delta, bytes, !isBestEffort)
