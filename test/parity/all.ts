@@ -5,7 +5,7 @@ import type { Parity } from './parity.ts'
 export async function loadParities(): Promise<Parity[]> {
   const only = process.env['HEARSAY_SCENARIO'] ?? ''
   const files = readdirSync(new URL('.', import.meta.url)).filter(
-    (file) => file.endsWith('.parity.ts') && file.includes(only),
+    (file) => /\.parity\.[jt]s$/.test(file) && file.includes(only),
   )
   const modules = files.map((file) => import(new URL(file, import.meta.url).href) as Promise<{ parities: Parity[] }>)
   return (await Promise.all(modules)).flatMap(({ parities }) => parities)

@@ -16,7 +16,9 @@ export const check: Check = {
     await using redis = await PeerServer.start('redis-server')
     const only = replayedSeed()
     const seeds = only === undefined ? Array.from({ length: SEEDS[size] }, (_, i) => i + 1) : [only]
-    for (const parity of await loadParities()) {
+    const parities = await loadParities()
+    report.expect(parities.length > 0, 'no comparison was found')
+    for (const parity of parities) {
       report.progress(parity.name)
       let operations = 0
       for (const seed of seeds) {
