@@ -5,6 +5,8 @@ import { gunzipSync } from 'node:zlib'
 import { mailbox } from 'hearsay-extras'
 import type { Plugin } from 'hearsay/plugin-api'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { AgentClient } from '../../packages/agent/src/cli/agent-client.ts'
+import { ConsulLock } from '../../packages/agent/src/cli/kv/consul-lock.ts'
 import { VERSION } from '../../packages/agent/src/version.ts'
 import { crc32 } from '../../packages/hearsay/src/codec/index.ts'
 import * as hearsay from '../../packages/hearsay/src/index.ts'
@@ -12,6 +14,7 @@ import { shardedMap } from '../../packages/hearsay/src/plugins.ts'
 import { fingerprint } from '../../packages/hearsay/src/transport/keyring.ts'
 import { parseReplayFile } from '../../packages/lab/src/sim/replay-file.ts'
 import { createDataNode } from '../support/data-node.ts'
+import type { Pair } from '../support/kv-agents.ts'
 import { waitUntil } from '../support/wait-until.ts'
 import { call, NEXT_KEY, openMailbox, REPLAY, startAgent, startNode, UNSAFE_STORE, WEEK_MS } from './disk.ts'
 import { CLUSTER_KEY, fixtureFolder, readFixture, recordedVersions } from './fixtures.ts'
@@ -159,6 +162,36 @@ describe.each(recordedVersions())('the files of %s', (version) => {
       { Flags: 5, Value: btoa('"held"'), Session: sessions[0]?.ID },
     ])
     expect(await call(agent, 'GET catalog/service/sql?consistent')).toMatchObject([{ Node: 'db', ServicePort: 5432 }])
+  })
+
+  // regression: lua-gateway-never-sees-a-second-change
+  it.each(['agent', 'strong-agent'])('give the keys of the %s indexes of at most 14 digits', async (name) => {
+    await using agent = await startAgent(unpack(version, name), identities, name !== 'agent')
+    const path = name === 'agent' ? 'kv/color' : 'kv/lock'
+    const [before] = (await call(agent, `GET ${path}`)) as [Pair]
+    await call(agent, `PUT ${path}`, 'changed')
+    const [after] = (await call(agent, `GET ${path}?index=${before.ModifyIndex}`)) as [Pair]
+    expect(after.CreateIndex).toBe(before.CreateIndex)
+    expect(after.ModifyIndex).toBeGreaterThan(before.ModifyIndex)
+    expect(JSON.stringify([before, after])).not.toMatch(/\d{15}/)
+  })
+
+  it('keep check-and-set exact, and fencing tokens increasing', async () => {
+    await using agent = await startAgent(unpack(version, 'strong-agent'), identities, true)
+    const [stored] = (await agent.strongStore?.read({ key: 'consul/kv/lock' }))?.entries ?? []
+    const [{ ModifyIndex, Session }] = (await call(agent, 'GET kv/lock')) as [Pair]
+    expect(JSON.stringify(await call(agent, 'GET session/list'))).not.toMatch(/Index":\d{15}/)
+    expect(await call(agent, `PUT kv/lock?cas=${ModifyIndex}`, 1)).toBe(true)
+    for (const old of [ModifyIndex, stored?.modRevision])
+      expect(await call(agent, `PUT kv/lock?cas=${old}`, 2)).toBe(false)
+    await call(agent, `PUT kv/lock?release=${Session}`)
+    const lock = new ConsulLock(
+      new AgentClient(agent.httpAddress ?? '', undefined, { token: agent.token, verify: false }),
+      'job',
+    )
+    const token = await lock.acquire('test')
+    await lock.release()
+    expect(token).toBeGreaterThan(stored?.modRevision ?? Infinity)
   })
 
   it('have a replay file that can be parsed', () => {

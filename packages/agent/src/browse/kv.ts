@@ -4,6 +4,7 @@ import type { AgentStores } from '../agent-stores.ts'
 import { ConsulError } from '../consul/route.ts'
 import { RequestError } from '../http/request-error.ts'
 import { SCHEMA } from '../http/responses.ts'
+import { consulIndex } from '../kv/consul-index.ts'
 import { decodeValue, keyProblem } from '../kv/entry.ts'
 import { KV_STORE } from '../kv/gossip-kv.ts'
 import { readRecord, readRecords } from '../kv/gossip-records.ts'
@@ -56,7 +57,7 @@ export class KvBrowser {
       schema: SCHEMA,
       value: value === undefined ? null : preview(value, PREVIEW_BYTES.value),
       flags: String(flags),
-      modifyIndex: strong === undefined ? null : (entry?.modRevision ?? 0),
+      modifyIndex: strong === undefined ? null : consulIndex(entry?.modRevision ?? 0),
       session: session || null,
     }
   }

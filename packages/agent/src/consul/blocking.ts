@@ -1,6 +1,6 @@
 import { takeTurn } from '../clients/turns.ts'
 import { TurnQueue } from '../turn-queue.ts'
-import { durationParam, isConsistentRead, uint64Param } from './query.ts'
+import { durationParam, indexParam, isConsistentRead } from './query.ts'
 import { ConsulError, type ConsulRequest, type ConsulResponse } from './route.ts'
 
 /** Calls `wake` whenever a resource may have changed. Returns a function that ends the subscription. */
@@ -38,6 +38,11 @@ export class BlockingQueries {
     this.#contact = contact
   }
 
+  /** Whether the agent is in contact with most of its cluster. */
+  get isConnected(): boolean {
+    return this.#contact().isConnected
+  }
+
   /** The number of requests that are waiting. */
   get waiters(): number {
     return this.#waiters
@@ -57,7 +62,7 @@ export class BlockingQueries {
     const consistency = isConsistentRead(request) ? 'consistent' : 'stale'
     waitParam(request)
     durationParam(request, 'max_stale', `Invalid max_stale value "${request.query.get('max_stale')}"`)
-    const seen = Number(uint64Param(request, 'index') ?? 0)
+    const seen = Number(indexParam(request))
     const index = async (): Promise<number> => Math.max(1, await source.index())
     if (seen > 0) await this.wait(request, async () => (await index()) !== seen, source.subscribe)
     const current = await index() // read first, so that the body is at least as new as the index

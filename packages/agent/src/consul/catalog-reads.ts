@@ -74,13 +74,24 @@ export class CatalogReads {
       const { json, isFilteredByAcl } = near
         ? await renderBody(view, request, render, this.#distanceFrom(near))
         : await latest()
-      return { json, headers: aclFilterHeader(isFilteredByAcl) }
+      return { json, headers: { ...aclFilterHeader(isFilteredByAcl), ...this.#consistencyOf(request, view) } }
     })
   }
 
+  /**
+   * Without a strong store, `?consistent` is answered from gossip, because load balancers such as Fabio send it by
+   * default. A partitioned agent refuses, as Consul does without a leader, so that the client keeps its routes.
+   */
+  #consistencyOf(request: ConsulRequest, view: CatalogView): Record<string, string> {
+    if (view !== this.#node.catalog.view || !isConsistentRead(request)) return {}
+    if (this.#blocking.isConnected) return { 'X-Consul-Effective-Consistency': 'stale' }
+    throw new ConsulError(
+      500,
+      'No cluster leader: this agent has lost most of its cluster; omit ?consistent to read its copy',
+    )
+  }
+
   #localView(request: ConsulRequest): CatalogView | Promise<CatalogView> {
-    if (isConsistentRead(request))
-      throw new ConsulError(500, 'consistent reads need a strong store: set "strongStore", or omit ?consistent')
     const { catalog } = this.#node
     if (catalog.isReady) return catalog.view
     return catalog.ready({ timeoutMs: READY_TIMEOUT_MS, signal: request.signal }).then(() => catalog.view)

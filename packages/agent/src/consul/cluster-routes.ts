@@ -5,6 +5,7 @@ import { withPort } from '../federation/wan-node.ts'
 import { memberBody } from '../rpc/member-body.ts'
 import { isAuthenticated, requireSomeRead } from './acl.ts'
 import type { IndexSource } from './blocking.ts'
+import { applyFilter, type FilterShape } from './filter.ts'
 import { jsonBody } from './json-body.ts'
 import { booleanParam, requireRest } from './query.ts'
 import { ConsulError, type ConsulRequest, type ConsulResponse, type ConsulRoute } from './route.ts'
@@ -15,6 +16,7 @@ export const CONSUL_VERSION = '1.17.0'
 
 const UNCHANGING: IndexSource = { index: () => 1, subscribe: () => () => {} }
 const MEMBER_STATUS = { alive: 1, suspect: 1, leaving: 2, left: 3, failed: 4 } as const
+const MEMBER_SHAPE: FilterShape = { Name: '', Addr: '', Port: 0, Tags: { '*': '' }, Status: 0 }
 
 /** Converts a member to Consul's format. Adds the tags that `consul members` needs for its columns. */
 export function memberJson(member: Member, datacenter: string, isWan = false): object {
@@ -60,11 +62,12 @@ export function clusterRoutes(api: ConsulContext, { node }: ConsulTarget): Consu
     read('/v1/status/peers', true, async () => (await api.servers()).peers),
     read('/v1/catalog/datacenters', false, () => api.datacenters()),
     read('/v1/coordinate/datacenters', false, () => wanCoordinates(api.wan())),
-    read('/v1/agent/members', false, (request) =>
-      (booleanParam(request, 'wan') ? (api.wan()?.members() ?? []) : node.members())
+    read('/v1/agent/members', false, (request) => {
+      const members = (booleanParam(request, 'wan') ? (api.wan()?.members() ?? []) : node.members())
         .filter(({ name }) => request.permissions.allows('node', name, 'read'))
-        .map((member) => memberJson(member, datacenter, booleanParam(request, 'wan'))),
-    ),
+        .map((member) => memberJson(member, datacenter, booleanParam(request, 'wan')))
+      return applyFilter(request, members, MEMBER_SHAPE)
+    }),
     { methods: ['GET'], path: '/v1/coordinate/nodes', isForwarded: true, handle: (r) => coordinates(r, allNames()) },
     {
       methods: ['GET'],

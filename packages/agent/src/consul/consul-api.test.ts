@@ -330,7 +330,6 @@ describe('the other Consul endpoints', () => {
       ['snapshot', 404, /does not implement/],
       ['acl/token/self', 401, /^ACL support disabled/],
       ['catalog/service/%zz', 400, /percent-encoded/],
-      ['catalog/nodes?consistent', 500, /need a strong store/],
       ['catalog/nodes?dc=dc9', 500, /^No path to datacenter/],
     ]
     for (const [path, status, body] of cases)

@@ -1,6 +1,7 @@
 import { errorMessage } from 'hearsay-common'
 import { parseGoDuration } from './go-duration.ts'
 import { ConsulError, type ConsulRequest } from './route.ts'
+import { checkBodyScope } from './scopes.ts'
 
 /** Parses a request's body as a JSON object, whatever its `Content-Type` says. @throws ConsulError 400 */
 export function jsonBody({ body }: Pick<ConsulRequest, 'body'>): JsonFields {
@@ -11,7 +12,9 @@ export function jsonBody({ body }: Pick<ConsulRequest, 'body'>): JsonFields {
   } catch (error) {
     throw decodeError(errorMessage(error))
   }
-  return new JsonFields(value)
+  const fields = new JsonFields(value)
+  checkBodyScope(value)
+  return fields
 }
 
 /**

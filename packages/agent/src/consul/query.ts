@@ -27,6 +27,19 @@ export function uint64Param({ query }: HasQuery, name: string, message = `Invali
 }
 
 /**
+ * Reads `?index`, which is 0 if it is missing. Lua adds an exponent to an index of over 14 digits, such as one from an
+ * earlier version. That form is accepted, because a client that is refused never learns the current index.
+ *
+ * @throws ConsulError 400
+ */
+export function indexParam(request: HasQuery): bigint {
+  const text = request.query.get('index')?.replace(' ', '+') ?? '' // an unescaped plus sign arrives as a space
+  return /^[1-9](?:\.\d+)?e\+1[4-9]$/.test(text)
+    ? BigInt(Math.round(Number(text)))
+    : (uint64Param(request, 'index') ?? 0n)
+}
+
+/**
  * Parses a query parameter as a Go duration, and returns milliseconds. Returns undefined if the parameter is missing or
  * empty. @throws ConsulError 400
  */

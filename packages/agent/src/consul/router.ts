@@ -1,6 +1,7 @@
 import type { Logger } from 'hearsay'
 import { errorMessage } from 'hearsay-common'
 import { ConsulError, type ConsulRequest, type ConsulResponse, type ConsulRoute } from './route.ts'
+import { checkRequestScope } from './scopes.ts'
 
 /** A request before it is routed. */
 export type ConsulCall = Omit<ConsulRequest, 'rest' | 'query'>
@@ -83,6 +84,7 @@ export class ConsulRouter {
       if (route === undefined) return describeMethods(match, call.method)
       checkBodySize(route, call.body.length)
       const request = toRequest(call, match.rest)
+      checkRequestScope(request)
       const datacenter = route.isForwarded === true ? request.query.get('dc') : null
       const isLocal = !datacenter || datacenter.toLowerCase() === this.#datacenter
       return await (isLocal ? route.handle(request) : this.forward(datacenter.toLowerCase(), request, route))
@@ -126,7 +128,11 @@ function describeMethods({ routes }: RouteMatch, method: string): ConsulResponse
 }
 
 function toRequest(call: ConsulCall, encodedRest: string): ConsulRequest {
-  return { ...call, rest: decode(encodedRest), query: queryOf(call.url) }
+  const query = queryOf(call.url)
+  const datacenter = query.get('datacenter') // Consul prefers it to ?dc
+  if (datacenter) query.set('dc', datacenter)
+  query.delete('datacenter')
+  return { ...call, rest: decode(encodedRest), query }
 }
 
 function decode(text: string): string {

@@ -1,12 +1,12 @@
-import { randomUUID } from 'node:crypto'
+import { randomBytes, randomInt } from 'node:crypto'
 import type { Logger } from 'hearsay'
-import { errorMessage, KeyedListeners } from 'hearsay-common'
+import { errorMessage, INDEX_LIMIT, KeyedListeners } from 'hearsay-common'
 import { blob, int, MsgpackReader, MsgpackWriter, struct, text } from 'hearsay-common/msgpack'
 import { compileExpression, ExpressionBudget } from 'hearsay/unstable/admin'
 import type { AgentNode } from '../options.ts'
 import { requireSomeRead } from './acl.ts'
 import type { BlockingQueries } from './blocking.ts'
-import { isUuid, requireRest, uint64Param } from './query.ts'
+import { indexParam, isUuid, requireRest } from './query.ts'
 import { ConsulError, type ConsulRequest, type ConsulResponse, type ConsulRoute } from './route.ts'
 
 /** A Consul user event, as encoded in the payload of a Serf event. */
@@ -56,7 +56,7 @@ export class UserEvents {
       try {
         if (name.startsWith(PREFIX)) this.#receive(WIRE_EVENT.read(new MsgpackReader().reset(payload)), ltime)
         else if (!name.startsWith('consul:'))
-          this.#receive({ ID: randomUUID(), n: name, p: payload, nf: '', sf: '', tf: '', v: 1 }, ltime)
+          this.#receive({ ID: createEventId(), n: name, p: payload, nf: '', sf: '', tf: '', v: 1 }, ltime)
       } catch (error) {
         const level = performance.now() < this.#nextWarningAt ? 'debug' : 'warn'
         if (level === 'warn') this.#nextWarningAt = performance.now() + WARNING_INTERVAL_MS
@@ -78,7 +78,7 @@ export class UserEvents {
     if (name === REMOTE_EXEC) throw new ConsulError(400, "hearsay does not implement Consul's remote execution")
     const [nf = '', sf = '', tf = ''] = ['node', 'service', 'tag'].map((key) => request.query.get(key) ?? '')
     if (tf !== '' && sf === '') throw new ConsulError(500, 'Cannot provide tag filter without service filter')
-    const event = { ID: randomUUID(), n: name, p: request.body, nf, sf, tf, v: 1 }
+    const event = { ID: createEventId(), n: name, p: request.body, nf, sf, tf, v: 1 }
     compileFilters(event, new ExpressionBudget())
     const writer = new MsgpackWriter()
     WIRE_EVENT.write(writer, event)
@@ -104,7 +104,7 @@ export class UserEvents {
     const list = () =>
       this.#events.filter(({ n }) => (name === '' || n === name) && permissions.allows('event', n, 'read'))
     const index = (): bigint => indexOfId(list().at(-1)?.ID)
-    const seen = uint64Param(request, 'index')
+    const seen = indexParam(request)
     await this.#blocking.wait(
       request,
       () => index() !== seen,
@@ -136,6 +136,13 @@ function indexOfId(id: string | undefined): bigint {
   if (id === undefined) return 1n
   const hex = id.replaceAll('-', '')
   return BigInt(`0x${hex.slice(0, 16)}`) ^ BigInt(`0x${hex.slice(16)}`)
+}
+
+/** Returns a random id whose {@link indexOfId index} has at most 14 digits. */
+function createEventId(): string {
+  const id = randomBytes(16)
+  id.writeBigUInt64BE(id.readBigUInt64BE(0) ^ BigInt(randomInt(2, INDEX_LIMIT)), 8)
+  return id.toString('hex').replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
 }
 
 function eventJson({ ID, n, p, nf, sf, tf, v, ltime }: WireEvent & { readonly ltime: number }): object {

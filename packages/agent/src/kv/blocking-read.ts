@@ -1,7 +1,8 @@
 import type { StrongRange } from 'hearsay/plugins'
 import type { BlockingQueries } from '../consul/blocking.ts'
-import { uint64Param } from '../consul/query.ts'
+import { indexParam } from '../consul/query.ts'
 import type { ConsulRequest, ConsulResponse } from '../consul/route.ts'
+import { consulIndex } from './consul-index.ts'
 import type { Listing, Watchable } from './entry.ts'
 
 /** Answers a Consul blocking query on a key range. `render` converts the entries to the response. */
@@ -11,13 +12,14 @@ export function blockingRead<T>(
   [data, range, read = data.read]: readonly [Watchable<T>, StrongRange, (Watchable<T>['read'] | undefined)?],
   render: (entries: readonly T[]) => ConsulResponse,
 ): Promise<ConsulResponse> {
-  const seen = Number(uint64Param(request, 'index') ?? 0)
+  const seen = Number(indexParam(request))
   let changed: Listing<T> | undefined // a waiting request keeps no values
   const index = async (): Promise<number> => {
     const listing = changed ?? (await read(range))
-    if (listing.index === seen || (listing.index < seen && seen <= (data.newestIndex ?? 0))) return seen
+    const current = consulIndex(listing.index)
+    if (current === seen || (current < seen && seen <= consulIndex(data.newestIndex ?? 0))) return seen
     changed = listing
-    return listing.index
+    return current
   }
   return blocking.run(request, { index, subscribe: (wake) => data.subscribe(range, wake) }, async () => {
     const listing = changed ?? (await read(range))
@@ -25,6 +27,7 @@ export function blockingRead<T>(
     const isDefaultStrong = data.newestIndex !== undefined && !request.query.has('consistent')
     const consistency =
       isDefaultStrong && !request.query.has('stale') ? { 'X-Consul-Effective-Consistency': 'leader' } : {}
-    return { ...response, headers: { ...response.headers, ...consistency, 'X-Consul-Index': String(listing.index) } }
+    const headers = { ...response.headers, ...consistency, 'X-Consul-Index': String(consulIndex(listing.index)) }
+    return { ...response, headers }
   })
 }

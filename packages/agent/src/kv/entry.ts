@@ -1,4 +1,5 @@
 import type { StrongRange } from 'hearsay/plugins'
+import { consulIndex } from './consul-index.ts'
 
 /** A key's value and its metadata. */
 export interface KvValue {
@@ -76,8 +77,8 @@ export function entryJson({ lockIndex, key, flags, value, session, createIndex, 
     Flags: flags,
     Value: value.length === 0 ? null : value.toString('base64'),
     ...(session === '' ? {} : { Session: session }),
-    CreateIndex: createIndex,
-    ModifyIndex: modifyIndex,
+    CreateIndex: Math.min(consulIndex(createIndex), consulIndex(modifyIndex)),
+    ModifyIndex: consulIndex(modifyIndex),
   }
 }
 

@@ -1,7 +1,9 @@
 import { HearsayError, type ReplicatedStore } from 'hearsay'
+import { clockIndex } from 'hearsay-common'
 import type { StrongRange } from 'hearsay/plugins'
 import { ConsulError } from '../consul/route.ts'
 import { ChangeIndex } from './change-index.ts'
+import { consulIndex } from './consul-index.ts'
 import type { KvEntry, Listing, Watchable } from './entry.ts'
 import { encodeRecord, readRecord, readRecords, storedKey, storedRange } from './gossip-records.ts'
 import { shareReads } from '../shared-reads.ts'
@@ -14,13 +16,15 @@ const SYNC_TIMEOUT_MS = 1000
 
 /**
  * Implements the KV API on a replicated store. Locks and transactions are not supported. The last writer wins. Consul
- * indexes, such as `ModifyIndex`, are timestamps in microseconds and are valid only on this agent.
+ * indexes, such as `ModifyIndex`, are derived from the clock, and are valid only on this agent.
  */
 export class GossipKv implements Watchable<KvEntry> {
   readonly #openStore: () => Promise<ReplicatedStore>
   readonly #changes = new ChangeIndex()
   #store: ReplicatedStore | undefined
   #isSynced = false
+  /** Changes that no read has separated may share an index. A large sync then keeps the index close to the clock. */
+  #wasRead = false
 
   constructor(openStore: () => Promise<ReplicatedStore>) {
     this.#openStore = openStore
@@ -33,9 +37,10 @@ export class GossipKv implements Watchable<KvEntry> {
     const store = await this.#open()
     if (!('key' in range) || readRecord(store, range.key) === undefined) await this.#synced(store)
     const found = 'key' in range ? [readRecord(store, range.key) ?? []].flat() : [...readRecords(store, range.prefix)]
+    this.#wasRead = true
     const entries = found.map((record) => {
       const modifyIndex = this.#changes.indexOf({ key: storedKey(record.key) })
-      return { ...record, createIndex: Math.min(record.createIndex, modifyIndex), modifyIndex }
+      return { ...record, createIndex: Math.min(consulIndex(record.createIndex), modifyIndex), modifyIndex }
     })
     return { entries, index: this.#changes.indexOf(storedRange(range)) }
   })
@@ -86,6 +91,8 @@ export class GossipKv implements Watchable<KvEntry> {
   }
 
   #nextIndex(): number {
-    return Math.max(this.#changes.newest + 1, Date.now() * 1000)
+    this.#changes.advance(Math.max(this.#changes.newest + Number(this.#wasRead), clockIndex(Date.now())))
+    this.#wasRead = false
+    return this.#changes.newest
   }
 }

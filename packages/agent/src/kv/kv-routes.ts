@@ -3,6 +3,7 @@ import { isConsistentRead, requireRest, uint64Param } from '../consul/query.ts'
 import { SANDBOX_HEADERS } from '../consul/response-body.ts'
 import { ConsulError, type ConsulRequest, type ConsulResponse, type ConsulRoute } from '../consul/route.ts'
 import { blockingRead } from './blocking-read.ts'
+import { consulIndex, FENCING_HEADER } from './consul-index.ts'
 import { entryJson, keyProblem, type KvEntry } from './entry.ts'
 import { type KvTarget, requireStrong } from './kv-target.ts'
 import type { KvOperation } from './operations.ts'
@@ -39,7 +40,9 @@ function get(target: KvTarget, request: ConsulRequest): Promise<ConsulResponse> 
     if (query.has('keys') && (first !== undefined || rest === '')) return { headers, json: listKeys(request, visible) }
     if (first === undefined) return { headers, status: 404 }
     if (query.has('raw') && !isTree) return { headers: SANDBOX_HEADERS, body: first.value }
-    return { headers, json: visible.map(entryJson) }
+    const isRenumbered = !isTree && consulIndex(first.modifyIndex) !== first.modifyIndex
+    const fencing = isRenumbered && { [FENCING_HEADER]: String(first.modifyIndex) }
+    return { headers: { ...headers, ...fencing }, json: visible.map(entryJson) }
   })
 }
 

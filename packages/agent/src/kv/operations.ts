@@ -1,3 +1,4 @@
+import { consulIndex } from './consul-index.ts'
 import type { KvEntry } from './entry.ts'
 
 /**
@@ -65,7 +66,8 @@ export function evaluate(operations: readonly KvOperation[], state: KvState, rev
 function failureOf(operation: KvOperation, entry: KvEntry | undefined, state: KvState): string | undefined {
   const { verb, index = 0n, session = '' } = operation
   const key = JSON.stringify(operation.key)
-  const isCurrent = BigInt(entry?.modifyIndex ?? 0) === index
+  const current = consulIndex(entry?.modifyIndex ?? 0)
+  const isCurrent = BigInt(current) === index
   const unless = (condition: boolean, message: string): string | undefined => (condition ? undefined : message)
   if (session === '' && (verb === 'lock' || verb === 'unlock')) return 'missing session'
   switch (verb) {
@@ -86,10 +88,7 @@ function failureOf(operation: KvOperation, entry: KvEntry | undefined, state: Kv
       )
     case 'check-index':
       if (entry === undefined) return `failed to check index, key ${key} doesn't exist`
-      return unless(
-        isCurrent,
-        `failed index check for key ${key}, current modify index ${entry.modifyIndex} != ${index}`,
-      )
+      return unless(isCurrent, `failed index check for key ${key}, current modify index ${current} != ${index}`)
     case 'check-session':
       if (entry === undefined) return `failed to check session, key ${key} doesn't exist`
       return unless(

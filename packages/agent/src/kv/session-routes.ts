@@ -5,6 +5,7 @@ import { jsonBody, JsonFields } from '../consul/json-body.ts'
 import { requireRest } from '../consul/query.ts'
 import { ConsulError, type ConsulRequest, type ConsulResponse, type ConsulRoute } from '../consul/route.ts'
 import { blockingRead } from './blocking-read.ts'
+import { consulIndex } from './consul-index.ts'
 import { type KvTarget, requireStrong } from './kv-target.ts'
 import { bindingProblem } from './session-monitor.ts'
 import type { Session, SessionSettings } from './sessions.ts'
@@ -139,7 +140,7 @@ function sessionJson(session: Session): object {
     ...(session.checks.length === 0 ? {} : { Checks: session.checks }),
     NodeChecks: session.nodeChecks,
     ServiceChecks: session.serviceChecks.length === 0 ? null : session.serviceChecks.map((ID) => ({ ID })),
-    CreateIndex: session.index,
-    ModifyIndex: session.index,
+    CreateIndex: consulIndex(session.index),
+    ModifyIndex: consulIndex(session.index),
   }
 }

@@ -2,6 +2,7 @@ import { errorMessage } from 'hearsay-common'
 import { hasRuleFor } from '../consul/acl.ts'
 import { JsonFields } from '../consul/json-body.ts'
 import { ConsulError, type ConsulRequest, type ConsulResponse, type ConsulRoute } from '../consul/route.ts'
+import { checkBodyScope } from '../consul/scopes.ts'
 import { entryJson, keyProblem } from './entry.ts'
 import { type KvTarget, requireStrong } from './kv-target.ts'
 import { isReadVerb, isTreeVerb, type KvOperation } from './operations.ts'
@@ -63,6 +64,7 @@ function readOperation(item: JsonFields): KvOperation[] {
     throw new ConsulError(400, `hearsay implements only KV operations in transactions, not ${other}`)
   const fields = item.object('KV')
   if (fields === undefined) return []
+  checkBodyScope(fields.value)
   const text = fields.string('Value') ?? ''
   const value = Buffer.from(text, 'base64')
   if (!isBase64(text.replace(/[\r\n]/g, ''))) throw parseError('illegal base64 data in Value')

@@ -3,6 +3,7 @@ import { type JsonFields, jsonBody } from '../consul/json-body.ts'
 import { isUuid } from '../consul/query.ts'
 import { ConsulError, type ConsulRequest, type ConsulRoute, type Permissions } from '../consul/route.ts'
 import type { ConsulRouter } from '../consul/router.ts'
+import { checkBodyScope } from '../consul/scopes.ts'
 import type { AgentNode } from '../options.ts'
 import type { LocalService } from './api.ts'
 import { readService } from './consul-format.ts'
@@ -113,6 +114,7 @@ function readExternalService(body: JsonFields): LocalService | undefined {
 }
 
 function readExternalCheck(node: string, fields: JsonFields): ExternalCheck {
+  checkBodyScope(fields.value)
   const [name = '', notes = '', output = '', type = '', serviceId = ''] = [
     'Name',
     'Notes',

@@ -1,5 +1,6 @@
 import { nearest } from 'hearsay-common'
 import { JsonFields } from '../consul/json-body.ts'
+import { fieldScopeProblem } from '../consul/scopes.ts'
 import type { CheckDefinition, ServiceDefinition } from './api.ts'
 import { CHECK_FIELDS, reject, SERVICE_FIELDS } from './definitions.ts'
 
@@ -15,7 +16,7 @@ const { aliasRules: _internal, ...PUBLIC_CHECK_FIELDS } = CHECK_FIELDS
  */
 const CHECK_NAMES = namesOf(PUBLIC_CHECK_FIELDS, { checkid: 'id', scriptargs: 'args', header: 'headers' })
 const SERVICE_NAMES = namesOf(SERVICE_FIELDS, { service: 'name', check: 'check' })
-const UNSUPPORTED = /^(?:udp|h2ping|dockercontainerid|osservice|script|kind|proxy|connect|socketpath)$/
+const UNSUPPORTED = /^(?:udp|h2ping|dockercontainerid|osservice|script|kind|proxy|connect|socketpath|ports)$/
 const IGNORED = /^(?:token|shell|namespace|partition|locality)$/
 
 function namesOf(fields: object, aliases: Record<string, string>): ReadonlyMap<string, string> {
@@ -72,6 +73,8 @@ function checkUnknown(
   value: unknown,
   { what, names, source }: { what: string; names: ReadonlyMap<string, string>; source: Source },
 ): void {
+  const problem = fieldScopeProblem(key, value)
+  if (problem !== undefined) reject(`Invalid ${what}: ${problem}`)
   if (UNSUPPORTED.test(name)) {
     const hasSidecar = name === 'connect' && Object.values(value ?? {}).some((each) => Boolean(each))
     if (hasSidecar || !isEmpty(value)) reject(`Invalid ${what}: hearsay does not support "${key}"`)

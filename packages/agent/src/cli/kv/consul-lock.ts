@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { errorMessage } from 'hearsay-common'
+import { FENCING_HEADER } from '../../kv/consul-index.ts'
 import type { AgentClient, ConsulRequestOptions } from '../agent-client.ts'
 import type { ConsulReply } from '../consul-reply.ts'
 import { CliError, EXIT } from '../exit-codes.ts'
@@ -63,7 +64,7 @@ export class ConsulLock {
         )
       if (pair?.Session === this.#session) {
         this.#monitor().catch((error: unknown) => this.#lose(errorMessage(error)))
-        return pair.ModifyIndex
+        return BigInt(read?.headers[FENCING_HEADER.toLowerCase()]?.toString() ?? pair.ModifyIndex)
       }
       index = pair?.Session === undefined ? undefined : read?.index
       if (read === undefined || index !== undefined) continue

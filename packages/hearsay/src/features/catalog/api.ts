@@ -142,8 +142,8 @@ export interface CatalogView {
   /** Returns all instances on a node, whatever their state, sorted by id. */
   instancesOn(node: string): readonly ServiceInstance[]
   /**
-   * Returns a number that increases whenever a resource changes or disappears. The number is roughly the time of the
-   * change, in microseconds since the Unix epoch. It therefore does not drop when the process restarts.
+   * Returns a number that increases whenever a resource changes or disappears. The number has at most 14 digits. It
+   * is derived from the time of the change, so it does not drop when the process restarts.
    */
   indexOf(resource: CatalogResource): number
   /** The highest index of any resource. */

@@ -1,3 +1,4 @@
+import { clockIndex } from 'hearsay-common'
 import { bindContext, safely } from 'hearsay-common/io'
 import type { CatalogNode, CatalogResource, CatalogView, NodeDescription, Service, ServiceInstance } from './api.ts'
 import { worstStatus } from './records.ts'
@@ -60,7 +61,7 @@ export class CatalogTable implements CatalogView {
     this.datacenter = datacenter
     this.#wallClock = wallClock
     this.#beforeRead = beforeRead
-    this.#index = this.#absentIndex = Math.max(1, Math.floor(wallClock() * 1000))
+    this.#index = this.#absentIndex = Math.max(1, clockIndex(wallClock()))
     for (const resource of ['services', 'nodes', 'checks'] as const) this.#indexes.set(resource, this.#index)
   }
 
@@ -119,7 +120,7 @@ export class CatalogTable implements CatalogView {
   batch(write: () => void): void {
     if (this.#batch !== undefined) return write()
     const changed = new Set<CatalogResource>()
-    const index = Math.max(this.#index + 1, Math.floor(this.#wallClock() * 1000))
+    const index = Math.max(this.#index + 1, clockIndex(this.#wallClock()))
     this.#batch = { changed, index }
     try {
       write()

@@ -1,4 +1,4 @@
-import { encodeUtf8, HearsayError, toHex } from 'hearsay-common'
+import { clockIndex, encodeUtf8, HearsayError, INDEX_LIMIT, toHex, UPGRADED_REVISION_BASE } from 'hearsay-common'
 import { Waiters } from 'hearsay-common/io'
 import { verified, withChecksum } from '../../codec/index.ts'
 import type { RecordStorage, StorageWrite } from '../../core/record-storage.ts'
@@ -82,8 +82,9 @@ export class StrongEngine {
     }
     this.#keys = new KeySpace(entries)
     for (const { key, lease = '' } of entries) this.#leases.get(lease)?.keys.add(key)
-    // The clock, in microseconds, is ahead of the revisions of an earlier run, even if its data is gone.
-    this.#revision = Math.max(saved ?? 1, Math.floor(host.wallClock() * 1000))
+    const base = (saved ?? 0) < INDEX_LIMIT ? 0 : UPGRADED_REVISION_BASE
+    // The clock is ahead of the revisions of an earlier run, even if its data is gone.
+    this.#revision = Math.max(saved ?? 1, base + clockIndex(host.wallClock()))
     this.#history = new ChangeHistory(saved ?? this.#revision)
     this.#commit([])
   }
