@@ -55,7 +55,13 @@ export class StrongCatalog {
     consul.servers = () =>
       this.#store.status({ timeoutMs: 2000 }).then(
         ({ leader = '', peers }) => ({ leader, peers }),
-        () => ({ leader: '', peers: [] }), // scripts wait for a leader by polling
+        (error: unknown) => {
+          this.#warn({
+            code: 'ERR_STRONG_STORE',
+            message: `cannot find the strong store's leader: ${errorMessage(error)}`,
+          })
+          return { leader: '', peers: [] } // scripts wait for a leader by polling
+        },
       )
     services.writeThrough = {
       local: () => this.#writer.confirmed(),

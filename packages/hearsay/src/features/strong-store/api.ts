@@ -98,7 +98,10 @@ export interface StrongLease {
 
 /** The result of {@link StrongStore.status}. Addresses are `host:port`. */
 export interface StrongStatus {
-  /** The server that orders the writes, or `undefined` while there is none. */
+  /**
+   * The server that orders the writes, or `undefined` while there is none. If etcd does not tell this user its leader,
+   * this is a member that is in contact with the leader.
+   */
   readonly leader: string | undefined
   /** All servers, including the leader. */
   readonly peers: readonly string[]

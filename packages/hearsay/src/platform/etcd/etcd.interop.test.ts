@@ -73,6 +73,28 @@ describe.concurrent('a strong store in etcd', () => {
     expect(await take(store.watch({ prefix: '' }, { afterRevision: revision }), 1)).toEqual(['later='])
   })
 
+  // regression: older-etcd-stalls-above-4-mib
+  it("reads and watches more than its gateway's 4 MiB", async ({ skip, onTestFinished }) => {
+    await using cluster = await EtcdCluster.start(requirePeer('etcd', { skip } as never), 1, FAST)
+    const store = open(onTestFinished, { endpoints: cluster.endpoints })
+    const keys = Array.from({ length: 12 }, (_, at) => `large/${at + 10}`)
+    const afterRevision = await write(store, put('small'))
+    for (const key of keys) await write(store, put(key, 'v'.repeat(500_000)))
+    const operations = [
+      { type: 'get', prefix: 'large/' },
+      { type: 'get', prefix: 'large/', after: 'large/10', limit: 10 },
+      { type: 'get', key: 'small' },
+      { type: 'get', key: 'missing' },
+    ] as const
+    const { results, revision } = await store.transact({ operations }, { timeoutMs: 60_000 })
+    expect(results.map((entries) => entries.map(({ key }) => key))).toEqual([keys, keys.slice(1, 11), ['small'], []])
+    expect(revision).toBe(afterRevision + keys.length)
+    const seen: string[] = []
+    for await (const changes of store.watch({ prefix: 'large/' }, { afterRevision }))
+      if (seen.push(...changes.map(({ key }) => key)) >= keys.length) break
+    expect(seen).toEqual(keys)
+  })
+
   it('uses a client certificate', async ({ skip, onTestFinished }) => {
     using authority = await CertificateAuthority.create(requirePeer('openssl', { skip } as never))
     const tls = await authority.issue('etcd')

@@ -11,6 +11,12 @@ const LOGIN_INTERVAL_MS = 1000
 /** The paths that a member serves without a leader. */
 const LEADERLESS = /^(maintenance|cluster)/
 const MAX_MESSAGE_BYTES = 134_217_728
+/** The gateway of early 3.4 releases passes responses up to this size. No request of ours is as large. */
+const OLD_GATEWAY_BYTES = 4_194_304
+/** The errors that etcd reports before it proposes a request. */
+const EARLY_ERRORS = /^etcdserver: (no leader|too many requests|not capable|rpc not supported for learner)$/
+/** With a body that is not JSON, these HTTP statuses mean that the request has not reached etcd's gateway. */
+const HTTP_REFUSALS: readonly unknown[] = [400, 401, 403, 404, 405, 421]
 /**
  * The gRPC status codes for invalid argument, permission denied and unauthenticated. They mean that etcd did not apply
  * the request.
@@ -18,6 +24,19 @@ const MAX_MESSAGE_BYTES = 134_217_728
 const REFUSALS: readonly unknown[] = [3, 7, 16]
 const COMMON_NAME_REFUSAL =
   'with authentication on, its JSON gateway rejects this client certificate: issue one without a Common Name (CN)'
+const GATEWAY_IS_OFF =
+  'its JSON gateway is off: set "enable-grpc-gateway: true", which etcd 3.4 needs with --config-file'
+
+/** A response that was too large to receive. etcd has run the request. */
+export class OversizedResponse extends HearsayError {
+  /** The size of the response, or Infinity if it is not known. */
+  readonly bytes: number
+
+  constructor(host: string, bytes: number, limit: number) {
+    super('ERR_OUTCOME_UNKNOWN', `etcd at ${host}: the response exceeds ${limit} bytes`)
+    this.bytes = bytes
+  }
+}
 
 /** The credentials for etcd's role-based access control. */
 export interface EtcdUser {
@@ -48,6 +67,11 @@ export class Gateway {
     this.#user = user
   }
 
+  /** The `host:port` of the member's client URL. */
+  get host(): string {
+    return this.#url.host
+  }
+
   /** Sends a request, and returns its only response. */
   async call<T>(path: string, body: object, signal: AbortSignal): Promise<T> {
     const messages: T[] = []
@@ -61,14 +85,14 @@ export class Gateway {
     const token = await this.#tokenFor(path, signal)
     const response = await this.#send(path, JSON.stringify(body), token, signal)
     try {
-      for await (const line of lines(response)) {
-        if (line.startsWith('CommonName of client')) throw this.error('ERR_UNAVAILABLE', COMMON_NAME_REFUSAL)
-        if (!line.startsWith('{')) throw new Error(`HTTP status ${response.statusCode}: ${line.slice(0, 200)}`)
+      for await (const line of lines(response, this.host)) {
+        if (!line.startsWith('{')) throw this.#textFailure(response.statusCode, line)
         const message = JSON.parse(line) as Failure & { readonly result?: T; readonly error?: Failure | string }
         if (typeof message.error === 'object') throw this.failure(message.error)
         if (response.statusCode !== 200) throw this.failure(message)
         yield message.result ?? (message as T)
       }
+      if (response.statusCode !== 200) throw this.#textFailure(response.statusCode, 'no body')
     } catch (error) {
       if (error instanceof HearsayError) throw error
       throw this.error('ERR_OUTCOME_UNKNOWN', signal.aborted ? 'no response' : errorMessage(error))
@@ -78,12 +102,14 @@ export class Gateway {
   /** Converts an error that etcd has reported. */
   failure({ grpc_code, code = grpc_code, message = 'unknown error' }: Failure): HearsayError {
     if (message.includes('lease not found')) return this.error('ERR_NO_SUCH_LEASE', 'the lease has ended')
-    if (/too large|too many operations/.test(message)) return this.error('ERR_TOO_LARGE', message)
+    const [, bytes, limit] = /larger than max \((\d+) vs\. (\d+)\)/.exec(message) ?? []
+    if (Number(bytes) > OLD_GATEWAY_BYTES) return new OversizedResponse(this.host, Number(bytes), Number(limit))
+    if (/too large|larger than max|too many operations/.test(message)) return this.error('ERR_TOO_LARGE', message)
     // Any change to etcd's users or roles outdates a JWT, and etcd 3.4 has no status code for that.
     const isDenied = REFUSALS.includes(code) || message === 'auth: revision in header is old'
     if (isDenied) this.#expireLogin()
     // "database space exceeded" is not among these: etcd applies the write that exceeds its quota.
-    const isRefusal = isDenied || /^etcdserver: (no leader|too many requests)$/.test(message)
+    const isRefusal = isDenied || EARLY_ERRORS.test(message)
     return this.error(isRefusal ? 'ERR_UNAVAILABLE' : 'ERR_OUTCOME_UNKNOWN', message)
   }
 
@@ -93,6 +119,12 @@ export class Gateway {
 
   close(): void {
     void this.#transport?.then(({ agent }) => agent.destroy())
+  }
+
+  #textFailure(status: number | undefined, text: string): HearsayError {
+    if (text.startsWith('CommonName of client')) return this.error('ERR_UNAVAILABLE', COMMON_NAME_REFUSAL)
+    const problem = `HTTP status ${status}: ${status === 404 ? GATEWAY_IS_OFF : text.slice(0, 200)}`
+    return this.error(HTTP_REFUSALS.includes(status) ? 'ERR_UNAVAILABLE' : 'ERR_OUTCOME_UNKNOWN', problem)
   }
 
   async #tokenFor(path: string, signal: AbortSignal): Promise<string | undefined> {
@@ -163,8 +195,9 @@ export class Gateway {
         outgoing.end(body)
       }
       outgoing.once('socket', (socket) => {
-        if (outgoing.reusedSocket) send()
-        else socket.once(isSecure ? 'secureConnect' : 'connect', send)
+        if (outgoing.reusedSocket) return send()
+        socket.once(isSecure ? 'secureConnect' : 'connect', send)
+        socket.on('error', () => {}) // an abort just after a response ends finds the socket without a listener
       })
       outgoing.on('error', (error) => {
         timer.close()
@@ -183,12 +216,12 @@ export class Gateway {
   }
 }
 
-async function* lines(response: IncomingMessage): AsyncGenerator<string> {
+async function* lines(response: IncomingMessage, host: string): AsyncGenerator<string> {
   let pending = ''
   for await (const chunk of response.setEncoding('utf8') as AsyncIterable<string>) {
     const [first = '', ...others] = chunk.split('\n')
     pending += first
-    if (pending.length > MAX_MESSAGE_BYTES) throw new Error(`a response exceeds ${MAX_MESSAGE_BYTES} bytes`)
+    if (pending.length > MAX_MESSAGE_BYTES) throw new OversizedResponse(host, Infinity, MAX_MESSAGE_BYTES)
     for (const next of others) {
       if (pending !== '') yield pending
       pending = next
