@@ -16,7 +16,7 @@ export function objectRepairCommand(): Command {
     .option('--dry-run', 'print the plan, and change no bucket')
     .addOption(apply.conflicts(['dryRun', 'verify', 'allowMassChange']))
     .option('--verify', 'read every object again, to find corruption')
-    .option('--allow-mass-change', 'trust a bucket in which most objects were changed or deleted')
+    .option('--allow-mass-change', 'trust a bucket in which most objects were changed or deleted, and rollbacks')
     .option('--bandwidth <PER_SECOND>', 'the most bytes to copy per second in each direction, such as 5M', byteCount)
     .option('--state <DIR>', 'the folder for the history (default: in ~/.local/state/hearsay-lab)')
     .option('--json', 'print JSON Lines')

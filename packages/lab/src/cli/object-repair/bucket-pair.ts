@@ -102,10 +102,11 @@ export class BucketPair implements AsyncDisposable {
   ): Promise<{ warnings: string[]; doubtful: string[] }> {
     const { state, signal, onProgress } = this.#options
     const doubtful: string[] = []
+    const warnings: string[] = []
     this.#unreadable = []
     for (const { url, bucket, region, peerUrl } of this.#members) {
       onProgress(`listing ${url}`)
-      const { isDistrusted, unreadable } = await region.scan({
+      const { isDistrusted, rolledBack, unreadable } = await region.scan({
         ...options,
         isAllowed: (key, object) => isAllowed(shortHash([url, key, object?.etag, object?.modifiedAt], 32)),
         isPending: (version) => supersedes(decide(state.indexes.get(peerUrl)?.entries.get(version.key), version)?.kind),
@@ -115,12 +116,16 @@ export class BucketPair implements AsyncDisposable {
       signal.throwIfAborted()
       for (const [key, error] of unreadable)
         this.#unreadable.push({ bucket: url, key, reason: `it cannot be read: ${(error as Error).message}` })
+      for (const key of rolledBack)
+        warnings.push(
+          `${url}${key} went back to an earlier state, so that change deletes and replaces nothing; if you rolled it back on purpose, make a plan with --allow-mass-change`,
+        )
       if (isDistrusted) doubtful.push(url)
     }
-    const warnings = doubtful.map(
-      (url) =>
+    for (const url of doubtful)
+      warnings.push(
         `${url} looks wiped, restored or replaced, so its changes delete and replace nothing; if you changed most of its objects on purpose, make a plan with --allow-mass-change`,
-    )
+      )
     const [a, b] = this.#members.map(liveKeysOf) as [Set<string>, Set<string>]
     if (a.size > 0 && b.size > 0 && ![...a].some((key) => b.has(key)))
       warnings.push('the buckets have no key in common; check that both are the ones you mean')

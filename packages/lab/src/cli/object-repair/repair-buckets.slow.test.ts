@@ -139,6 +139,36 @@ describe('repairBuckets', () => {
     expectBoth({ x: 'new', 'x.conflict-TAG': 'old', later: 'new', y: 'old', z: 'old' })
   })
 
+  // regression: rolling-back-one-s3-object-undoes-every-change
+  describe('after one object was rolled back to its previous version', () => {
+    beforeEach(async () => {
+      const previous = a.objects.get('x') ?? expect.unreachable()
+      put(a, 'x', 'mistake')
+      await repair()
+      a.objects.set('x', previous)
+      a.objects.delete('y')
+    })
+
+    it('doubts only that key', async () => {
+      put(a, 'z', 'edited')
+      expect(await repair()).toMatchObject({ warnings: [expect.stringMatching(/^a\/x .*went back/)], problems: [] })
+      expectBoth({ x: 'mistake', 'x.conflict-TAG': 'old', z: 'edited' })
+      expect(await repair()).toMatchObject({ steps: [], warnings: [] })
+    })
+
+    it('follows the deletion of an older object, even without an edit', async () => {
+      const { id } = await repair(dryRun)
+      expect((await repair({ apply: id })).problems).toEqual([])
+      expectBoth({ x: 'mistake', 'x.conflict-TAG': 'old', z: 'old' })
+    })
+
+    it('copies the rollback if it is allowed', async () => {
+      const { id, warnings } = await repair({ ...dryRun, allowMassChange: true })
+      expect([warnings, (await repair({ apply: id })).problems]).toEqual([[], []])
+      expectBoth({ x: 'old', z: 'old' })
+    })
+  })
+
   it('deletes nothing and keeps both versions if the history is lost', async () => {
     put(a, 'x', 'new')
     a.objects.delete('y')

@@ -61,6 +61,14 @@ export interface ScanOptions {
   readonly onProgress?: (done: number, total: number) => void
 }
 
+/** What a scan does not trust. A doubted change deletes and replaces nothing in other regions. */
+export interface Doubts {
+  /** Whether the whole bucket seems to have been wiped, swapped, or restored from a backup. */
+  readonly isDistrusted: boolean
+  /** Otherwise, the keys that went back to an earlier state. */
+  readonly rolledBack: readonly string[]
+}
+
 /**
  * Keeps one region's bucket in sync with the other regions' buckets. A region pulls from its peers, and writes only to
  * its own bucket.
@@ -96,7 +104,7 @@ export class Region {
   /**
    * Scans the bucket and records what has changed since the last scan. Do not call it while {@link apply} is running.
    */
-  async scan(options: ScanOptions = {}): Promise<{ isDistrusted: boolean; unreadable: Map<string, unknown> }> {
+  async scan(options: ScanOptions = {}): Promise<Doubts & { unreadable: Map<string, unknown> }> {
     const { bucket } = this.#options
     const listed = (await bucket.list()).filter(({ key }) => !key.startsWith(PRIVATE_PREFIX))
     const objects = new Map(listed.map((object) => [object.key, object]))
@@ -108,7 +116,7 @@ export class Region {
       if (object === undefined) objects.delete(key)
       else objects.set(key, object)
     })
-    const isDistrusted = this.#recordChanges(objects, options)
+    const doubts = this.#recordChanges(objects, options)
     const isKnown = (object: ObjectInfo): boolean => isUnchanged(object, this.index.entries.get(object.key)?.object)
     await forEachConcurrently([...objects.values()].filter(isKnown), async ({ key }) => {
       if (this.index.entries.get(key)?.seenAt !== undefined || options.verify?.(key)) await this.#checkMetadata(key)
@@ -134,7 +142,7 @@ export class Region {
       }
       options.onProgress?.(++done, toRead.length)
     })
-    return { isDistrusted, unreadable }
+    return { ...doubts, unreadable }
   }
 
   /**
@@ -239,14 +247,10 @@ export class Region {
     return hasChanged
   }
 
-  /**
-   * Records which objects were deleted from the bucket. Returns true if the bucket seems to have been wiped, swapped,
-   * or restored from a backup. In that case, the bucket's changes do not override the peers' objects.
-   */
-  #recordChanges(objects: ReadonlyMap<string, ObjectInfo>, { isAllowed, isPending }: ScanOptions): boolean {
+  /** Records which objects were deleted from the bucket, and which changes are in doubt. */
+  #recordChanges(objects: ReadonlyMap<string, ObjectInfo>, { isAllowed, isPending }: ScanOptions): Doubts {
     const changed: string[] = []
     let unchanged = 0
-    let isRolledBack = false
     for (const [key, entry] of [...this.index.entries]) {
       const { version, object, intent, isCorrupt } = entry
       const current = objects.get(key)
@@ -255,18 +259,36 @@ export class Region {
       if (intent && !intent.content && !current) this.#set(key, { version: intent })
       else if ((object && !isSame) || (!isCorrupt && isPending?.(version))) changed.push(key)
       else if (object) unchanged++
-      if (object && current && current.modifiedAt < object.modifiedAt) isRolledBack = true
     }
-    const count = changed.filter((key) => !isAllowed?.(key, objects.get(key))).length
-    const isDistrusted = isRolledBack || (count > unchanged && (count >= 10 || objects.size === 0))
+    const unexpected = changed.filter((key) => !isAllowed?.(key, objects.get(key)))
+    const isDistrusted = unexpected.length > unchanged && (unexpected.length >= 10 || objects.size === 0)
+    const rolledBack = isDistrusted ? [] : this.#findRolledBack(unexpected, objects)
+    const doubted = new Set(isDistrusted ? changed : rolledBack)
     // Under a new id, the bucket's changes supersede nothing.
-    if (isDistrusted) this.index.id = `${this.#node.instance}.${++this.#histories}`
+    if (doubted.size > 0) this.index.id = `${this.#node.instance}.${++this.#histories}`
     for (const key of changed) {
-      if (isDistrusted) this.#set(key, objects.has(key) ? { version: emptyVersion(key), isDoubtful: true } : undefined)
+      if (doubted.has(key))
+        this.#set(key, objects.has(key) ? { version: emptyVersion(key), isDoubtful: true } : undefined)
       else if (!objects.has(key) && this.index.entries.get(key)?.object)
         this.#set(key, { version: this.#nextVersion(key, 0) })
     }
-    return isDistrusted
+    return { isDistrusted, rolledBack }
+  }
+
+  /**
+   * Returns the keys whose objects have become older, as when a versioned bucket loses a current version. If the bucket
+   * has lost exactly its latest writes, as a snapshot would, the keys that have disappeared are returned too.
+   */
+  #findRolledBack(changed: readonly string[], objects: ReadonlyMap<string, ObjectInfo>): string[] {
+    const lost = changed.flatMap((key) => {
+      const { object } = this.index.entries.get(key) ?? {}
+      return object === undefined || isUnchanged(object, objects.get(key)) ? [] : object
+    })
+    const older = lost.filter(({ key, modifiedAt }) => (objects.get(key)?.modifiedAt ?? Infinity) < modifiedAt)
+    if (older.length === 0) return []
+    const known = [...objects.values()].filter(({ key }) => this.index.entries.get(key)?.object)
+    const newest = known.reduce((time, { modifiedAt }) => Math.max(time, modifiedAt), 0)
+    return (lost.every(({ modifiedAt }) => modifiedAt > newest) ? lost : older).map(({ key }) => key)
   }
 
   /**
