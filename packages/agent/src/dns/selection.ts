@@ -72,10 +72,12 @@ function recordsOf(
   ttl: number,
   settings: DnsSettings,
 ): InstanceRecords | string {
-  const { node, taggedAddresses: tagged, weights, status, port } = instance
+  const { node, taggedAddresses, weights, status, port } = instance
   // An alias for the service itself would never end in an address.
   const isAlias =
     hostName(instance.address.toLowerCase()) === `${instance.name.toLowerCase()}.service.${settings.domain}`
+  // The secondary address of a dual-stack pod is only for clients that ask for its family.
+  const tagged = type === TYPE.SRV && 'kubernetes-service' in instance.meta ? {} : taggedAddresses
   const host =
     instance.address === '' || isAlias
       ? nodeHost(node, type)

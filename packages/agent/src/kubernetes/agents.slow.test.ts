@@ -98,6 +98,28 @@ describe.concurrent('agents in Kubernetes', () => {
     context.expect(server.requests.filter((request) => !/^(?:list|watch)/.test(request))).toEqual([])
   })
 
+  it("keep a Service's name on its port when another port is added above it", async (context) => {
+    const world = new World(context)
+    const metrics = { name: 'metrics', port: 9090, protocol: 'TCP' }
+    const cluster = new FakeCluster(
+      exportedService('web', [{ ...HTTP, name: '' }]),
+      sliceOf('web', ['10.1.0.1'], [{ ...HTTP, name: '', port: 8080 }]),
+    )
+    const server = await world.serve(cluster)
+    const ports = ({ node }: Agent): unknown =>
+      ['web-shop', 'web-shop-metrics'].map((name) => node.catalog.view.instances(name).map(({ port }) => port))
+    const b = await world.agent('b', server, { import: false })
+    await until(() => ports(b), [[8080], []])
+    cluster.put(exportedService('web', [metrics, HTTP]))
+    cluster.put(sliceOf('web', ['10.1.0.1'], [metrics, { ...HTTP, port: 8080 }]))
+    await until(() => findings(b), /shop\/web.*hearsay\/port=http/)
+    await until(() => ports(b), [[8080], [9090]])
+    const a = await world.agent('a', server, { import: false })
+    await until(() => findings(a), /hearsay\/port=http/)
+    await b.close()
+    await until(() => ports(a), [[8080], [9090]])
+  })
+
   it('name the missing RBAC rule, and recover when it is added', async (context) => {
     const world = new World(context)
     const cluster = webCluster('10.1.0.1')

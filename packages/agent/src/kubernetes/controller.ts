@@ -153,9 +153,10 @@ export class Controller {
     const isCurrent = this.#services.isCurrent && this.#slices.isCurrent
     const state = { services: [...this.#services.objects.values()], slices: [...this.#slices.objects.values()] }
     const cluster = this.#cluster()
-    if (settings.export && isCurrent && this.#isExportDue) this.#exporter.publish(cluster, state, now)
+    const mayExport = isCurrent && catalog.isReady // the catalog says which port has each Service's name
+    if (settings.export && mayExport && this.#isExportDue) this.#exporter.publish(cluster, state, now)
     if (!isCurrent || !this.#exporter.isCurrent) this.#exporter.retain(this.#others('export').length > 0, now)
-    this.#isExportDue = !isCurrent
+    this.#isExportDue = !mayExport
     const tags = [...(this.#exporter.isCurrent ? ['export'] : []), ...(settings.import && isCurrent ? ['import'] : [])]
     catalog.register({ name: AGENTS, tags, meta: { cluster: cluster.name } })
     const errors = [this.#services.error, this.#slices.error].flatMap((error) =>

@@ -1,8 +1,9 @@
 import type { Finding } from 'hearsay'
 import type { ExternalNode, ServiceRegistration } from 'hearsay/plugins'
 import { type Definition, parseDefinition, shortHash } from './definition.ts'
+import { CatalogNames } from './names.ts'
 import { type ClusterState, groupBy, isManaged, keyOf, type KubeService, type KubeSlice } from './objects.ts'
-import { DNS_LABEL, serviceKeyOf, toPort } from './objects.ts'
+import { DNS_LABEL, type Port, serviceKeyOf, toPort } from './objects.ts'
 import { problem } from './problems.ts'
 
 /**
@@ -43,20 +44,34 @@ export function identify(service: KubeService | undefined): Pick<ExternalNode, '
   return { name: `kubernetes-${uid.slice(0, 8)}`, address: service?.spec.clusterIP ?? 'kubernetes.default.svc' }
 }
 
-/** Converts the exported Services to catalog instances, one for each port of each endpoint. */
-export function exportCluster({ services, slices }: ClusterState): ClusterExport {
+/**
+ * Converts the exported Services to catalog instances, one for each port of each pod.
+ * @param listed - The cluster's instances that the catalog has now.
+ */
+export function exportCluster(
+  { services, slices }: ClusterState,
+  listed: readonly ServiceRegistration[] = [],
+): ClusterExport {
+  const definitions = new Map(listed.map(({ id, meta }) => [id, meta?.['definition']]))
+  const names = new CatalogNames()
+  const age = (service: KubeService): string => `${service.metadata.creationTimestamp} ${keyOf(service)}`
   const slicesOf = groupBy(
     slices.filter((slice) => !isManaged('endpointslices', slice)),
     serviceKeyOf,
   )
   const problems: Finding[] = []
-  const instances = services.filter(isExported).flatMap((service) => {
-    const result = exportService(service, slicesOf.get(keyOf(service)) ?? [])
+  const oldestFirst = services.filter(isExported).sort((a, b) => (age(a) < age(b) ? -1 : 1))
+  const instances = oldestFirst.flatMap((service) => {
+    const ports = names.orderPorts(service, parseDefinition(definitions.get(idOf(service)))?.ports[0])
+    const result =
+      ports === undefined
+        ? 'its annotation hearsay/port is not the name or number of one of its ports'
+        : exportService(service, ports, slicesOf.get(keyOf(service)) ?? [], names)
     if (typeof result !== 'string') return result
     problems.push(problem('ERR_KUBERNETES_SKIPPED', `Service ${keyOf(service)} is not exported: ${result}`))
     return []
   })
-  return { services: instances, problems }
+  return { services: instances, problems: [...problems, ...names.problems] }
 }
 
 /** Returns the {@link MANIFEST} instance for `services`. Its health check passes only if `isCurrent` is true. */
@@ -72,9 +87,14 @@ export function digestOf(instances: readonly Pick<ServiceRegistration, 'id'>[]):
 }
 
 /** Converts one Service to catalog instances. If the Service cannot be exported, returns the reason instead. */
-function exportService({ metadata, spec }: KubeService, slices: readonly KubeSlice[]): ServiceRegistration[] | string {
+function exportService(
+  service: KubeService,
+  ports: readonly Port[],
+  slices: readonly KubeSlice[],
+  names: CatalogNames,
+): ServiceRegistration[] | string {
+  const { metadata, spec } = service
   const { namespace, name, creationTimestamp: createdAt = '', annotations } = metadata
-  const ports = (spec.ports ?? []).map(toPort)
   const json = JSON.stringify({
     namespace,
     name,
@@ -88,30 +108,62 @@ function exportService({ metadata, spec }: KubeService, slices: readonly KubeSli
   const tags = annotations?.['hearsay/tags']?.split(/[,\s]+/).filter((tag) => tag !== '') ?? []
   if (tags.length > 64 || tags.some((tag) => tag.length > 255))
     return 'its annotation hearsay/tags may have 64 tags of 255 characters'
-  const id = `${name}.${namespace}`
-  const catalogName = alias ?? `${name}-${namespace}`
-  const instances = new Map<string, ServiceRegistration>()
-  for (const [index, { name: portName }] of ports.entries())
-    for (const slice of slices) {
-      const port = slice.ports?.map(toPort).find((candidate) => candidate.name === portName)?.port ?? 0
-      for (const {
-        addresses: [address = ''],
-        conditions,
-      } of port === 0 ? [] : (slice.endpoints ?? [])) {
-        const endpoint = `${id}.${portName}.${address.length > 39 ? shortHash(address) : address}.${port}`
-        const status = conditions?.ready === false ? 'critical' : 'passing'
-        if (status === 'critical' && instances.has(endpoint)) continue // an endpoint can be in two slices while it moves
-        instances.set(endpoint, {
-          name: index === 0 ? catalogName : `${catalogName}-${portName}`,
-          id: endpoint,
-          address,
-          port,
-          tags,
-          meta: { 'kubernetes-service': id, 'kubernetes-port': portName },
-          replicate: true,
-          checks: [{ id: `ready:${endpoint}`, name: 'Kubernetes readiness', status }],
-        })
+  const id = idOf(service)
+  const instances = ports.flatMap(({ name: portName }, index) => {
+    const catalogName = names.claim(service, index === 0 ? '' : `-${portName}`)
+    return backendsOf(slices, portName, spec.ipFamilies?.[0] ?? 'IPv4').map(([main, other]): ServiceRegistration => {
+      const { address, port, isReady } = main
+      const endpoint = `${id}.${portName}.${address.length > 39 ? shortHash(address) : address}.${port}`
+      return {
+        name: catalogName,
+        id: endpoint,
+        address,
+        port,
+        ...(other && { taggedAddresses: { ...tagged(main), ...tagged(other) } }),
+        tags,
+        meta: { 'kubernetes-service': id, 'kubernetes-port': portName },
+        replicate: true,
+        checks: [{ id: `ready:${endpoint}`, name: 'Kubernetes readiness', status: isReady ? 'passing' : 'critical' }],
       }
+    })
+  })
+  return [{ name: EXPORTS, id, replicate: true, meta: { definition: json } }, ...instances]
+}
+
+interface Backend {
+  readonly address: string
+  readonly port: number
+  readonly family: string
+  readonly pod: string | undefined
+  readonly isReady: boolean
+}
+
+/** Returns the backends of a port. A dual-stack pod has two addresses, of which the one of `family` comes first. */
+function backendsOf(slices: readonly KubeSlice[], portName: string, family: string): [Backend, Backend?][] {
+  const backends = new Map<string, Backend>()
+  for (const { ports, endpoints, addressType } of slices) {
+    const port = ports?.map(toPort).find(({ name }) => name === portName)?.port ?? 0
+    for (const { addresses, conditions, targetRef } of port === 0 ? [] : (endpoints ?? [])) {
+      const [address = ''] = addresses
+      const isReady = conditions?.ready !== false
+      const key = `${address} ${port}`
+      if (!isReady && backends.has(key)) continue // an endpoint can be in two slices while it moves
+      backends.set(key, { address, port, family: addressType, pod: targetRef?.uid ?? targetRef?.name, isReady })
     }
-  return [{ name: EXPORTS, id, replicate: true, meta: { definition: json } }, ...instances.values()]
+  }
+  const pods = groupBy(backends.values(), ({ pod, address, port }) => `${pod ?? address} ${port}`)
+  return [...pods.values()].flatMap((all): [Backend, Backend?][] => {
+    const main = all.find((backend) => backend.family === family)
+    const other = all.find((backend) => backend.family !== family)
+    return main && other && all.length === 2 ? [[main, other]] : all.map((backend) => [backend])
+  })
+}
+
+/** Returns an address under the tag that Consul's clients and the DNS server read for its family. */
+function tagged({ family, address, port }: Backend): ServiceRegistration['taggedAddresses'] {
+  return { [`lan_${family.toLowerCase()}`]: { address, port } }
+}
+
+function idOf({ metadata }: KubeService): string {
+  return `${metadata.name}.${metadata.namespace}`
 }

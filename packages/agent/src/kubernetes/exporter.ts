@@ -35,7 +35,7 @@ export class Exporter {
    * isCurrent} becomes false.
    */
   publish(cluster: Pick<ExternalNode, 'name' | 'address'>, state: ClusterState, now: number): void {
-    const { services, problems } = exportCluster(state)
+    const { services, problems } = exportCluster(state, this.#catalog.view.instancesOn(cluster.name))
     this.problems = problems
     try {
       this.#catalog.registerNode({ ...cluster, services: [...services, manifestOf(services, true)] })

@@ -3,14 +3,18 @@ import type { Service, ServiceInstance, ServiceRegistration } from 'hearsay/plug
 import { describe, expect, it } from 'vitest'
 import { FakeCluster } from '../../../../test/interop/kubernetes/fake-cluster.ts'
 import { exportedService, HTTP, manyAddresses, routesOf, sliceOf } from '../../../../test/interop/kubernetes/objects.ts'
+import { dnsSettings } from '../dns/dns-options.ts'
+import { TYPE } from '../dns/records.ts'
+import { selectRecords } from '../dns/selection.ts'
 import { exportCluster, EXPORTS, manifestOf } from './export.ts'
 import { type ImportPlan, planImports } from './import.ts'
-import type { KubeService, KubeSlice } from './objects.ts'
+import { DNS_LABEL, type KubeService, type KubeSlice } from './objects.ts'
 import { readSources, type Source } from './sources.ts'
 
 const EXPIRE_MS = 300_000
 const WEB = 'web-clusterset'
 const METRICS = { name: 'metrics', port: 9090, protocol: 'TCP' }
+const WEB_NAME = { kind: 'service', service: 'web-shop', tag: undefined, datacenter: undefined } as const
 const NEWER = { creationTimestamp: '2026-02-01T00:00:00Z' }
 
 function listed(registrations: readonly ServiceRegistration[]): readonly ServiceInstance[] {
@@ -122,6 +126,67 @@ describe('the export', () => {
       { message: expect.stringMatching(/shop\/bad.*DNS label/) },
       { message: expect.stringMatching(/shop\/bare.*ports/) },
     ])
+  })
+
+  it('gives its name to the port that hearsay/port names, and refuses a port that does not exist', () => {
+    const slice = sliceOf('web', ['10.0.0.1'], [{ ...HTTP, port: 8080 }, METRICS])
+    const pinned = (port: string): KubeService =>
+      exportedService('web', [METRICS, HTTP], { annotations: { 'hearsay/export': 'true', 'hearsay/port': port } })
+    for (const port of ['http', '80'])
+      expect(instancesOf(pinned(port), slice)).toEqual([
+        'web-shop 10.0.0.1 8080 passing true',
+        'web-shop-metrics 10.0.0.1 9090 passing true',
+      ])
+    expect(exportCluster(new FakeCluster(pinned('grpc'), slice))).toMatchObject({
+      services: [],
+      problems: [{ message: expect.stringContaining('hearsay/port') }],
+    })
+  })
+
+  it('shortens names to distinct DNS labels', () => {
+    const objects = ['a', 'b'].flatMap((last) => {
+      const name = 'x'.repeat(62) + last
+      return [exportedService(name, [HTTP, METRICS]), sliceOf(name, ['10.0.0.1'], [HTTP, METRICS])]
+    })
+    const names = new Set(instancesOf(...objects).map((line) => line.split(' ')[0]))
+    expect([...names]).toEqual(Array(4).fill(expect.stringMatching(DNS_LABEL)))
+  })
+
+  it('does not merge Services whose names happen to be the same', () => {
+    const slice = sliceOf('web-shop', ['10.0.0.2'])
+    const cluster = new FakeCluster(
+      exportedService('web-shop', [HTTP], { ...NEWER, namespace: 'metrics' }),
+      { ...slice, metadata: { ...slice.metadata, namespace: 'metrics' } },
+      exportedService('web', [HTTP, METRICS], { creationTimestamp: '2026-01-01T00:00:00Z' }),
+      sliceOf('web', ['10.0.0.1'], [METRICS]),
+    )
+    const { services, problems } = exportCluster(cluster)
+    expect(services.filter(({ name }) => name !== EXPORTS)).toMatchObject([
+      { name: 'web-shop-metrics', address: '10.0.0.1' },
+      { name: expect.stringMatching(/^web-shop-metrics-\w{12}$/), address: '10.0.0.2' },
+    ])
+    expect(problems).toMatchObject([{ message: expect.stringMatching(/metrics\/web-shop.*shop\/web/) }])
+  })
+
+  it.each([
+    ['IPv4', '10.0.0.1'],
+    ['IPv6', 'fd00::1'],
+  ])('lists a dual-stack pod once, with its %s address, and imports both addresses', (family, address) => {
+    const slices = ['10.0.0.1', 'fd00::1'].map((ip, at) => ({
+      ...sliceOf('web', [ip], undefined, `s${at}`),
+      endpoints: [{ addresses: [ip], targetRef: { kind: 'Pod', name: 'web-0', uid: 'pod-1' } }],
+    }))
+    const objects = [{ ...exportedService('web'), spec: { ports: [HTTP], ipFamilies: [family] } }, ...slices]
+    expect(instancesOf(...objects)).toEqual([`web-shop ${address} 8080 passing true`])
+    const importer = new Importer()
+    importer.settle(source('dc2', ...objects))
+    expect(importer.routes()).toEqual(['http 10.0.0.1 8080', 'http fd00::1 8080'])
+    const instances = listed(exportCluster(new FakeCluster(...objects)).services).filter(({ port }) => port > 0)
+    const answers = (type: number): string[] =>
+      selectRecords(instances, WEB_NAME, type, dnsSettings()).records.map((one) => (one.address ?? one.answer).text)
+    expect([TYPE.A, TYPE.AAAA, TYPE.SRV].map(answers)).toEqual(
+      ['10.0.0.1', 'fd00::1', address].map((ip) => [expect.stringContaining(ip)]),
+    )
   })
 
   it('never contains what was imported', () => {

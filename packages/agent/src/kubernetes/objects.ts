@@ -20,14 +20,26 @@ export interface Port {
 
 /** A `v1` Service. */
 export interface KubeService extends KubeObject {
-  readonly spec: { readonly clusterIP?: string; readonly ipFamilyPolicy?: string; readonly ports?: Partial<Port>[] }
+  readonly spec: {
+    readonly clusterIP?: string
+    readonly ipFamilyPolicy?: string
+    readonly ipFamilies?: readonly string[]
+    readonly ports?: Partial<Port>[]
+  }
 }
 
 /** A `discovery.k8s.io/v1` EndpointSlice. */
 export interface KubeSlice extends KubeObject {
   readonly addressType: string
   readonly ports?: readonly Partial<Port>[] | null
-  readonly endpoints?: readonly { readonly addresses: string[]; readonly conditions?: { ready?: boolean } }[] | null
+  readonly endpoints?: readonly KubeEndpoint[] | null
+}
+
+/** An endpoint of a slice. A dual-stack pod is in one slice for each address family, with the same `targetRef`. */
+interface KubeEndpoint {
+  readonly addresses: string[]
+  readonly conditions?: { ready?: boolean }
+  readonly targetRef?: { readonly uid?: string; readonly name?: string }
 }
 
 /** The objects of one cluster. */

@@ -66,7 +66,7 @@ export function readSources(datacenter: string, instances: readonly ServiceInsta
     const offers = records.flatMap(({ id, meta }) =>
       define(meta['definition'], id).map((definition) => ({
         definition: { ...definition, name: importedName(definition.name) },
-        endpoints: (endpoints.get(id) ?? []).map((one) => toEndpoint(one, one.meta['kubernetes-port'] ?? '')),
+        endpoints: (endpoints.get(id) ?? []).flatMap(podEndpoints),
       })),
     )
     return [{ name: `${datacenter}/${cluster}`, offers }]
@@ -89,6 +89,13 @@ function importedName(name: string): string {
 
 function servicePort({ meta, port }: ServiceInstance): number {
   return Number(meta['kubernetes-service-port'] ?? port)
+}
+
+/** Returns the endpoints of an exported instance: two for a dual-stack pod, and otherwise one. */
+function podEndpoints(instance: ServiceInstance): Endpoint[] {
+  const endpoint = toEndpoint(instance, instance.meta['kubernetes-port'] ?? '')
+  const addresses = Object.values(instance.taggedAddresses).map(({ address }) => address)
+  return Array.from(new Set([endpoint.address, ...addresses]), (address) => ({ ...endpoint, address }))
 }
 
 function toEndpoint({ host, port, status }: ServiceInstance, portName: string): Endpoint {
