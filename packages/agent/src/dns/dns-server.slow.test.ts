@@ -115,6 +115,10 @@ describe('names', () => {
   it.each<[string, string, string[] | string]>([
     ['web.service.consul', 'A', ['A 10.0.0.1', 'A 10.1.0.2']],
     ['web.service.dc1.consul', 'A', ['A 10.0.0.1', 'A 10.1.0.2']],
+    ['web.service.dc1.dc.consul', 'A', ['A 10.0.0.1', 'A 10.1.0.2']],
+    ['dc1.dc.consul', 'A', []],
+    ['web.service.dc.consul', 'A', 'SERVFAIL'],
+    ['web.service.dc1.peer.consul', 'A', 'NXDOMAIN'],
     ['web.service.consul', 'SRV', WEB_SRV],
     ['_web._tcp.service.consul', 'SRV', WEB_SRV],
     ['_web._tcp.consul', 'SRV', WEB_SRV],

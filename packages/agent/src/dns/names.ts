@@ -31,8 +31,9 @@ export function parseName(name: string, domain: string): ParsedName {
   if (name === domain) return { kind: 'apex' }
   if (!name.endsWith(domain) || name[name.length - domain.length - 1] !== '.') return parseReverseName(name)
   const labels = name.slice(0, -domain.length - 1).split('.')
+  if (labels.at(-1) === 'dc' && isDatacenter(labels.at(-2))) labels.pop() // the explicit form, `DATACENTER.dc`
   const last = labels.at(-1) as string
-  const hasDatacenter = !KINDS.has(last) && (!last.startsWith('_') || KINDS.has(labels.at(-2)))
+  const hasDatacenter = isDatacenter(last) || (last.startsWith('_') && KINDS.has(labels.at(-2)))
   const datacenter = hasDatacenter ? labels.pop() : undefined
   if (labels.length === 0) return { kind: 'parent' } // any single label may be a datacenter
   const kind = KINDS.has(labels.at(-1)) ? labels.pop() : undefined
@@ -43,6 +44,10 @@ export function parseName(name: string, domain: string): ParsedName {
   if (kind !== 'service') return { kind: 'invalid' }
   const tag = labels.length > 1 ? labels.slice(0, -1).join('.') : undefined
   return parseUnderscoredName(labels, datacenter) ?? { kind, service: labels.at(-1) as string, tag, datacenter }
+}
+
+function isDatacenter(label: string | undefined): boolean {
+  return label !== undefined && !KINDS.has(label) && !label.startsWith('_')
 }
 
 /** Parses a name of the form `_SERVICE._TAG` (RFC 2782). The tag `tcp` selects all instances. */

@@ -52,7 +52,7 @@ function parse(text: string): readonly FilterTerm[] | undefined {
   if (text === '*') return NAMES.map((name) => ({ type: TYPES[name], name: undefined }))
   const [, kind, named] = /^(user|query):(.*)$/su.exec(text) ?? []
   const known = NAMES.find((name) => name === (kind ?? text))
-  return known && [{ type: TYPES[known], name: named }]
+  return known && [{ type: TYPES[known], name: named || undefined }]
 }
 
 function eventName(event: CoalescedEvent): string | undefined {

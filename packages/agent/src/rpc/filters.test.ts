@@ -70,6 +70,7 @@ describe('eventFilter', () => {
     expect(matched('*')).toEqual([true, true, true])
     expect(matched('member-join,user')).toEqual([true, true, false])
     expect(matched('user:deploy,query:other')).toEqual([false, true, false])
+    expect(matched('user:')).toEqual([false, true, false])
     expect(matched('user:other,query')).toEqual([false, false, true])
     expect(eventFilter('member-join')?.types).toEqual(['join'])
   })

@@ -3,6 +3,7 @@ import { readFile } from 'node:fs/promises'
 import { isIP } from 'node:net'
 import { performance, setTimeout } from 'hearsay-common/node'
 import type { Finding } from '../../transport/ports.ts'
+import { searchDns } from './search-dns.ts'
 
 /** How long to wait for the system's resolver before also trying the hosts file and a direct DNS query. */
 const FALLBACK_AFTER_MS = 500
@@ -131,7 +132,6 @@ async function lookUpLocally(host: string): Promise<readonly string[]> {
 async function lookUpDirectly(host: string): Promise<readonly string[]> {
   const listed = await lookUpLocally(host)
   if (listed.length > 0) return listed
-  const resolver = new Resolver(RESOLVER_OPTIONS)
-  const queries = [resolver.resolve4(host), resolver.resolve6(host)]
-  return (await Promise.all(queries.map((query) => query.catch(() => [])))).flat()
+  const resolvConf = await readFile('/etc/resolv.conf', 'utf8').catch(() => '')
+  return searchDns(host, resolvConf, new Resolver(RESOLVER_OPTIONS))
 }
