@@ -10,7 +10,7 @@ import {
   type NodeWarning,
   type ReplicatedStore,
 } from 'hearsay'
-import { checkOptions, errorMessage, shellQuote, TIMEOUT } from 'hearsay-common'
+import { checkOptions, errorMessage, hideProperties, shellQuote, TIMEOUT } from 'hearsay-common'
 import { DEFAULTS, folderGuard, observeMetrics, type OpenTelemetryMeter } from 'hearsay/unstable/admin'
 import type { AnyPlugin, Plugin } from 'hearsay/plugin-api'
 import type { StrongStore } from 'hearsay/plugins'
@@ -89,6 +89,10 @@ export class Agent implements AsyncDisposable {
   #resolveClosed: () => void = () => {}
   #closing: Promise<void> | undefined
   #leaving: Promise<LeaveResult> | undefined
+
+  static {
+    hideProperties(Agent.prototype, 'token')
+  }
 
   /** @internal Use `createAgent()`. */
   constructor(

@@ -20,7 +20,7 @@ export function parseAddress(text: string, defaultPort?: number): HostPort {
   if (host === '' || port === undefined || !/^[\p{L}\p{N}._:%-]+$/u.test(host)) {
     throw new HearsayError(
       'ERR_BAD_ADDRESS',
-      `invalid address "${text}": expected HOST:PORT, for example 127.0.0.1:7946`,
+      `invalid address "${text.replace(/(?<=^|\/\/)[^/]*:.*@/s, '***@')}": expected HOST:PORT, for example 127.0.0.1:7946`,
     )
   }
   return node === undefined ? { host, port } : { host, port, node }

@@ -1,5 +1,5 @@
 import { HearsayError, PROFILES } from 'hearsay'
-import { errorMessage } from 'hearsay-common'
+import { errorMessage, withSecretOptions } from 'hearsay-common'
 import { splitCommand } from 'hearsay-common/node'
 import {
   coerceSettings,
@@ -121,7 +121,11 @@ export function agentOptions(settings: SettingsMap): AgentOptions {
     checkUpdateIntervalMs: readNumber(settings, 'checkUpdateIntervalMs'),
     nodeMeta: settingValue(settings, 'nodeMeta'),
   }
-  return Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined))
+  if (options['wan'] !== undefined) withSecretOptions(options['wan'] as object, 'key')
+  for (const token of Object.values((options['acl'] as AgentOptions['acl'])?.tokens ?? {}))
+    withSecretOptions(token, 'secret')
+  const given = Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined))
+  return withSecretOptions(given, 'key', 'token', 'rpcAuthKey')
 }
 
 /**

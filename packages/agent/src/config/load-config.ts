@@ -1,3 +1,4 @@
+import { printAs } from 'hearsay-common'
 import {
   parseValue,
   readVariables,
@@ -41,6 +42,8 @@ export async function loadConfig({ flags, environment, file }: ConfigSources): P
     ...readVariables(SETTINGS, environment),
     ...fromFlags(flags),
   ])
+  // Values can be keys, or headers and arguments with secrets, so only their origins are printed.
+  printAs(settings, () => Object.fromEntries([...settings].map(([key, { origin }]) => [key, { origin }])))
   const known = [...SETTINGS.map(variableName), CONFIG_VARIABLE]
   return { settings, warnings: unknownVariableWarnings(known, environment) }
 }

@@ -4,6 +4,7 @@ import type { Socket } from 'node:net'
 import { createSecureContext, type SecureContext, type SecureContextOptions, type Server } from 'node:tls'
 import { HearsayError } from '../error-classes.ts'
 import { errorMessage } from '../errors.ts'
+import { looksLikeKey } from '../secrets.ts'
 import type { WatchedFiles } from './watched-files.ts'
 
 /** The paths of a node's TLS files, all in PEM format. */
@@ -177,6 +178,7 @@ function readPem(file: string): string {
     const stats = statSync(file)
     if (stats.isFile() && stats.size <= MAX_PEM_BYTES) return readFileSync(file, 'utf8')
   } catch (error) {
+    if (looksLikeKey(file)) throw badCertificate('a TLS option', 'must be the path of a PEM file, not its contents')
     throw badCertificate(file, `cannot be read (${(error as NodeJS.ErrnoException).code ?? 'unknown'})`, error)
   }
   throw badCertificate(file, `is not a regular file of at most ${MAX_PEM_BYTES} bytes`)

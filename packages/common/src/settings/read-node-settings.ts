@@ -1,9 +1,7 @@
 import { errorMessage } from '../errors.ts'
+import { looksLikeKey, withSecretOptions } from '../secrets.ts'
 import { readConfiguredFile } from './read-file.ts'
 import { coerceSettings, ConfigError, oneOf, parseOff, readNumber, type SettingsMap, settingValue } from './values.ts'
-
-/** Matches a private key or a base64 cluster key. It must not match a path such as `run/secrets/key`. */
-const SECRET = /hs-sec-|-----BEGIN|^[\w+/]{22,43}=+$|^(?!\/)(?=.*[A-Z])(?=.*\d)[A-Za-z\d+/]{32}$/
 
 /** The allowed values and the defaults of the node's options, for parsing settings. */
 export type KnownValues = Readonly<Record<'accrual' | 'partition' | 'reputation' | 'serf' | 'storm', object>> &
@@ -99,7 +97,7 @@ export function readSecret(settings: SettingsMap, setting: string): string | und
  * error would reveal the key.
  */
 function pathOf(setting: { readonly value: unknown; readonly origin: string } | undefined): string | undefined {
-  if (setting === undefined || !SECRET.test(String(setting.value))) return setting?.value as string | undefined
+  if (setting === undefined || !looksLikeKey(String(setting.value))) return setting?.value as string | undefined
   throw new ConfigError(setting.origin, 'this must be the path of a file, not the key itself')
 }
 
@@ -137,13 +135,14 @@ function readStrict(settings: SettingsMap): object | undefined {
   if (privateKey === undefined)
     throw new ConfigError(given.origin, 'strict mode needs this member’s private key: set strictKeyFile')
   const allow = readFile(settings, 'strictAllowFile')
-  return {
+  const strict = {
     privateKey,
     certificate: readFile(settings, 'strictCertificateFile')?.text,
     operators: settingValue(settings, 'strictOperators'),
     allow: allow && parseAllowList(allow.text, allow.origin),
     revocations: settingValue(settings, 'strictRevocations'),
   }
+  return withSecretOptions(strict, 'privateKey')
 }
 
 /**

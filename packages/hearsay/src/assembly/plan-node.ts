@@ -1,5 +1,5 @@
 import type { EventEmitter } from 'events'
-import { badOption, checkOptions, type Rules } from 'hearsay-common'
+import { badOption, checkOptions, looksLikeKey, type Rules } from 'hearsay-common'
 import type { BaseNodeEvent, BaseNodeEvents, BaseNodeOptions, BaseNodeStats } from '../node/api.ts'
 import type { BaseNode } from '../node/base-node.ts'
 import type { EventStream, EventStreamOptions } from '../node/event-stream.ts'
@@ -94,6 +94,7 @@ export function planNode(
 ): NodePlan {
   const types = { ...BASE_OPTION_RULES, ...DEFAULT_PLUGIN_OPTION_RULES, plugins: 'array' as const, ...hostOptions }
   checkOptions(options, types)
+  if (looksLikeKey(options.keyring ?? '')) throw badOption('keyring must be the path of a file: pass a key as "key"')
   const settings = nodeSettings(options, defaultName)
   const keys = settings.keys ?? (options.keyring === undefined ? undefined : []) // the keys plugin reads the file
   if (settings.strict !== undefined && keys === undefined)

@@ -100,9 +100,9 @@ export function lifecycleOf(node: object): Lifecycle {
     const steps = { beforeServers: new Map(), withServers: new Map() }
     const flags = { isStopping: false, acceptsMessages: true, isStandalone: () => false }
     const value: Lifecycle = { ...flags, timeoutAdvice: 'raise timeoutMs', work: new RunningWork(), ...steps }
-    Object.defineProperty(node, key, { value })
+    Object.defineProperty(node, key, { value: () => value }) // a function, so that no printer finds the servers' keys
   }
-  return Reflect.get(node, key) as Lifecycle
+  return (Reflect.get(node, key) as () => Lifecycle)()
 }
 
 /**

@@ -6,6 +6,7 @@ import {
   type DropCode,
   errorMessage,
   HearsayError,
+  hideProperties,
   isError,
   isVisitor,
   type NodeWarning,
@@ -128,7 +129,8 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
     const { name, label, compress, dialect } = settings
     this.#host = host
     this.#waiters = new Waiters(host)
-    this.#settings = settings
+    const strict = settings.strict && hideProperties({ ...settings.strict }, 'privateKey')
+    this.#settings = hideProperties({ ...settings, strict }, 'keys', 'join') // a seed's command may have a password
     this.#tags = Object.freeze({ ...settings.tags })
     lifecycleOf(this).logger = settings.logger
     lifecycleOf(this).timers = host

@@ -1,6 +1,6 @@
 import { hmac } from '@noble/hashes/hmac.js'
 import { sha256 as sha256Hash } from '@noble/hashes/sha2.js'
-import { encodeUtf8, HearsayError, isUint8Array, sameBytes, toHex } from 'hearsay-common'
+import { encodeUtf8, HearsayError, hideProperties, isUint8Array, sameBytes, toHex } from 'hearsay-common'
 import { unpadPkcs7, type WireCipher } from '../codec/index.ts'
 import { sha256 } from '../core/sha256.ts'
 import type { Host } from '../host/host.ts'
@@ -32,6 +32,10 @@ export class Keyring implements WireCipher {
   #lingering: readonly { readonly key: Uint8Array; readonly until: number }[] = []
   #lastDecryptionKey: Uint8Array | undefined
 
+  static {
+    hideProperties(Keyring.prototype, 'keys', 'decryptionKeys', 'lastDecryptionKey')
+  }
+
   /** @param keys - Keys from {@link parseKey}, primary first. If there are none, call `replace` before encrypting. */
   constructor(keys: readonly Uint8Array[], host: Pick<Host, 'crypto' | 'now'>) {
     this.#keys = keys
@@ -45,6 +49,10 @@ export class Keyring implements WireCipher {
 
   /** The decryption keys: the installed keys, followed by recently removed keys. */
   get decryptionKeys(): readonly Uint8Array[] {
+    return this.#decryptionKeys()
+  }
+
+  #decryptionKeys(): readonly Uint8Array[] {
     if (this.#lingering.length === 0) return this.#keys
     const now = this.#host.now()
     this.#lingering = this.#lingering.filter(({ until }) => until > now)
@@ -94,7 +102,7 @@ export class Keyring implements WireCipher {
   decrypt(ciphertext: Uint8Array, aad: Uint8Array): Uint8Array | undefined {
     const version = ciphertext[0] as number
     if (version > VERSION || ciphertext.length < OVERHEAD) return undefined
-    for (const key of this.decryptionKeys) {
+    for (const key of this.#decryptionKeys()) {
       const plain = this.#host.crypto.decrypt(key, ciphertext, aad)
       if (plain === undefined) continue
       this.#lastDecryptionKey = key

@@ -33,5 +33,6 @@ function reject(text: string, character: string): never {
   const isQuote = /['"\\]/.test(character)
   const reason = isQuote ? 'is unterminated or quotes shell syntax' : 'requires a shell, but commands run without one'
   const advice = "put the command in a script, or wrap it in sh -c '…'"
-  throw badOption(`the command ${JSON.stringify(text)}: ${character} ${reason}: ${advice}`)
+  const [program] = /^[^\s=]*/.exec(text.trim()) ?? [] // the arguments may contain secrets
+  throw badOption(`the command "${program} …": ${character} ${reason}: ${advice}`)
 }

@@ -7,6 +7,7 @@ import {
   errorMessage,
   HearsayError,
   integers,
+  printBriefly,
   WAIT_RULES,
 } from 'hearsay-common'
 import type { WaitOptions } from 'hearsay-common/io'
@@ -109,6 +110,7 @@ export class OpenRing extends BaseRing<RingEvents, RingContext> implements Ring 
         sendLoad,
         offer: (member, shards) => this.#askToClaim(member, shards, true, { timeoutMs: balance.intervalMs }),
       })
+    printBriefly(this)
   }
 
   /** The node that has opened the ring. */

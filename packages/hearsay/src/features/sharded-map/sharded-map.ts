@@ -8,6 +8,7 @@ import {
   type HearsayErrorCode,
   integers,
   numbers,
+  printBriefly,
   type Rule,
   type Rules,
   SIGNAL,
@@ -81,6 +82,7 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     holder.beforeHandOver = (limits) => (this.#counters.hasDifferences ? this.flush(limits) : undefined)
     holder.onRefusing = () => context.host.afterCallback(() => holder.context.isRefusing() && this.#client.refuseAll())
     holder.on('loss', (loss) => this.dispatch('loss', loss))
+    printBriefly(this)
   }
 
   /** Read by `createProbes()`. */

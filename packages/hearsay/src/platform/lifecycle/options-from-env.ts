@@ -1,4 +1,4 @@
-import { badOption, HearsayError } from 'hearsay-common'
+import { badOption, HearsayError, withSecretOptions } from 'hearsay-common'
 import {
   ConfigError,
   NODE_SETTINGS,
@@ -71,5 +71,5 @@ function toOptions(settings: SettingsMap): object {
       throw error instanceof HearsayError ? new ConfigError(origins[0]?.[1].origin ?? name, error.message) : error
     }
   }
-  return options
+  return withSecretOptions(options, 'key')
 }
