@@ -28,6 +28,7 @@ export const BOUNDS_MS = {
 type Sickness = keyof typeof BOUNDS_MS
 
 const SICK_MS = 30 * SECOND
+const UNREPLICATED_MS = 100
 const SLOW_FLUSH_MS = 200
 
 /** The result of a run. */
@@ -96,13 +97,16 @@ export async function runSickness(seed: number): Promise<Outcome> {
   await net.settle(Promise.all(Array.from({ length: count }, (_, i) => login(pick(all, random), `old-${i}`))))
 
   const outcome = { requests: 0, failed: 0, slowestMs: 0 }
-  /** Only a crash may forget counts, so that two requests of a client get the same one. */
-  const mayForget = sickness.startsWith('crash loop') || sickness === 'out of memory'
-  const counts = new Set<string>()
+  /** When each count was answered. A count comes twice only if its owner was lost before the backup had it. */
+  const counts = new Map<string, number>()
+  const hasCrashes = sickness.startsWith('crash loop') || sickness === 'out of memory'
+  let blockedAt = Infinity
   const limit = async ({ limits }: Worker, client: string): Promise<void> => {
     const answer = `${client} got the count ${(await limits.increment(client)).totalHits}`
-    if (counts.has(answer) && !mayForget) problems.push(`${answer} twice`)
-    counts.add(answer)
+    const firstAt = counts.get(answer)
+    if (firstAt !== undefined && !hasCrashes && Math.abs(firstAt - blockedAt) > UNREPLICATED_MS)
+      problems.push(`${answer} twice`)
+    counts.set(answer, net.now)
   }
   const serve = async (worker: Worker): Promise<unknown> => {
     await limit(worker, `client-${randomInt(random, 50)}`)
@@ -203,6 +207,7 @@ export async function runSickness(seed: number): Promise<Outcome> {
     },
     async 'blocked event loop'() {
       const blockMs = pick([3 * SECOND, 10 * SECOND, SICK_MS], random)
+      blockedAt = net.now
       for (const { node } of victims) net.block(node, blockMs)
       await net.sleep(blockMs)
     },

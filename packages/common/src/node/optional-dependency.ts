@@ -29,7 +29,7 @@ const MIN_VERSIONS = {
   '@opentelemetry/api': '1.7.0',
   bullmq: '6.4.0',
   'express-session': '1.17.0',
-  'rate-limiter-flexible': '11.0.0',
+  'rate-limiter-flexible': '2.4.2',
   ioredis: '5.0.0',
   lmdb: '3.5.9',
   'multicast-dns': '7.2.5',
