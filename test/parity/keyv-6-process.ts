@@ -13,7 +13,7 @@ const recode =
     Buffer.from(text, from).toString(to)
 const settings = [
   {},
-  { namespace: 'codes', ttl: 10_800_000, checkExpired: !redisUrl },
+  { namespace: 'codes', ttl: 10_800_000, checkExpired: redisUrl !== '' }, // Redis gets absolute times, which wait() cannot shift
   { namespace: 'packed', compression: { compress: encodeURIComponent, decompress: decodeURIComponent } },
   { namespace: 'secret', encryption: { encrypt: recode('utf8', 'hex'), decrypt: recode('hex', 'utf8') } },
 ]

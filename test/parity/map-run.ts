@@ -53,6 +53,7 @@ export class MapRun {
     const ms = hours * HOUR + MARGIN_MS
     this.steps.push({ operation: `wait ${hours} h`, ours: undefined, original: undefined })
     this.now += ms
+    await this.#net.advance(200) // a TTL travels as a duration, so none may be on its way during the skip
     await this.#net.fastForward(ms)
     const { redis } = this
     if (redis === undefined) return
