@@ -326,7 +326,8 @@ describe('a full map of sessions', () => {
     const store = new Site(cluster).next
     for (const i of range(1000)) await net.settle(store.destroy(`${i}`))
     const latest = range(20).map((i) => `${980 + i}`)
-    for (const id of latest) expect(await net.settle(store.set(id, withCookieSent(sessionOf())).then(() => store.get(id)))).toBeNull()
+    for (const id of latest)
+      expect(await net.settle(store.set(id, withCookieSent(sessionOf())).then(() => store.get(id)))).toBeNull()
   })
 
   it('keeps a member with less memory within its limit', async () => {

@@ -1,5 +1,6 @@
 import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
+import { setTimeout } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import fastifyCookie from '@fastify/cookie'
 import fastifySession from '@fastify/session'
@@ -253,6 +254,24 @@ it('returns promises without a callback, and lists sessions with their ids, as c
   expect(await store.all()).toEqual([{ id: 'a', user: 'asha' }])
   await store.destroy('a')
   expect(await store.get('a')).toBeNull()
+})
+
+it("lists and clears only the sessions among the map's keys", async () => {
+  const map = node.shardedMap('mixed')
+  const store = new SessionStore(map)
+  const limiter = new RateLimitStore(map)
+  await Promise.all([store.set('a', { user: 'asha' }), map.set('own', '{}'), limiter.increment('client')])
+  expect(await store.ids()).toEqual(['a'])
+  await store.clear()
+  const left = [await store.get('a'), await map.get('own'), (await limiter.get('client'))?.totalHits]
+  expect(left).toEqual([null, '{}', 1])
+})
+
+it('sends no part of a response before its session is saved', async () => {
+  let isOpen = false
+  const map = setTimeout(200).then(() => ((isOpen = true), node.shardedMap('late')))
+  const response = await fetch(`http://127.0.0.1:${await SERVERS.express(new SessionStore(map))}/login`)
+  expect([isOpen, await response.text()]).toEqual([true, 'asha'])
 })
 
 it('returns a promise if the callback is null', async () => {
