@@ -8,6 +8,7 @@ import { KEYS, type Member, start } from '../../../../test/features/sharded-map/
 import { LIMITERS } from '../../../../test/features/sharded-map/limiters.ts'
 import { RateLimitStore } from './express-rate-limit/index.ts'
 import { createStore } from './fastify-rate-limit/index.ts'
+import { KeyvStore } from './keyv/index.ts'
 import { ThrottlerStore } from './nestjs-throttler/index.ts'
 import { RateLimiterHearsay } from './rate-limiter-flexible/index.ts'
 
@@ -119,4 +120,18 @@ it('refuses the versions of its host libraries that would give it a wrong window
   const throttler = new ThrottlerStore(map)
   const counting = Reflect.apply(throttler.increment.bind(throttler), undefined, ['ip', 60]) as Promise<unknown>
   await expect(net.settle(counting)).rejects.toThrow('@nestjs/throttler 6')
+})
+
+it('resets only counts, although the limiter has no prefix', async () => {
+  const { net, members } = await start(2)
+  const [{ map }] = members
+  const limits = new RateLimitStore(map)
+  const keyv = new KeyvStore(map)
+  const steps = async (): Promise<unknown[]> => {
+    await Promise.all([map.set('name', 'asha'), map.increment('credits', 7, { ttlMs: 60_000 }), keyv.set('k', 'v')])
+    await Promise.all(CLIENTS.map((client) => limits.increment(client)))
+    await limits.resetAll()
+    return Promise.all([map.get('name'), map.get('credits'), keyv.get('k'), map.size()])
+  }
+  expect(await net.settle(steps())).toEqual(['asha', 7, 'v', 3])
 })

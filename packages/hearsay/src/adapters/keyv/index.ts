@@ -66,7 +66,7 @@ export class KeyvStore {
   /** @param map - A map, or a promise of it. @throws {HearsayError} `ERR_BAD_OPTION` */
   constructor(map: ShardedMapSource, options: KeyvStoreOptions = {}) {
     const { evict = false, timeoutMs } = checkOptions(options, { evict: 'boolean', timeoutMs: STORE_TIMEOUT })
-    this.#map = new StoreMap(map, timeoutMs)
+    this.#map = new StoreMap(map, timeoutMs, ({ holder }) => evict && holder.claim('cache'))
     this.#evicts = evict
     this.#limits = { timeoutMs, failsFast: true }
   }

@@ -3,6 +3,7 @@ import { Keyv } from 'keyv'
 import { expect, it } from 'vitest'
 import { KEYS, start } from '../../../../../test/features/sharded-map/cluster.ts'
 import { RateLimitStore } from '../express-rate-limit/index.ts'
+import { SessionStore } from '../express-session/index.ts'
 import { KeyvStore } from './index.ts'
 
 const DRAFT = 'x'.repeat(1000)
@@ -65,4 +66,14 @@ it("lists and clears neither a limiter's counts nor the application's own keys, 
     return [entries, await keyv.has('page'), (await limits.get('::1'))?.totalHits, await map.get('own')]
   }
   expect(await net.settle(steps())).toEqual([[['page', 1]], false, 1, 2])
+})
+
+it('shares a map with sessions, unless it is a cache', async () => {
+  const { net, members } = await start(1)
+  const [{ map }] = members
+  const sessions = new SessionStore(map)
+  const store = new KeyvStore(map)
+  await net.settle(Promise.all([sessions.set('id', { user: 'asha' }), store.set('k', 'v')]).then(() => store.clear()))
+  expect(await net.settle(sessions.get('id'))).toMatchObject({ user: 'asha' })
+  expect(() => new KeyvStore(map, { evict: true })).toThrow('open a second map')
 })

@@ -203,10 +203,11 @@ export class Limiter {
     const operation = { type: OPERATIONS.count, condition: COUNTS.reset, ttlMs: Infinity }
     const isOwn = (key: string): boolean => prefixOf(key) === this.#start
     const { writeMs = DEFAULT_TIMEOUT_MS } = this.#limits
+    const limits = { ...this.#limits, needsCount: this.#start === '' } // without a prefix, any key looks like its own
     return this.#map.use(async (map) => {
       map.assertReachable()
       await map.flush({ timeoutMs: writeMs }) // so that the owners know this process's keys
-      await forEachKey(map, writeMs, (key) => isOwn(key) && map.count(key, operation, this.#limits))
+      await forEachKey(map, writeMs, (key) => isOwn(key) && map.count(key, operation, limits))
     })
   }
 
