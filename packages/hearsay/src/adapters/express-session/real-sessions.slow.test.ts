@@ -13,6 +13,7 @@ import { deleteMapKey, describeRings, readMapKey } from '../../unstable-admin.ts
 import { createNode } from '../../index.ts'
 import { shardedMap } from '../../plugins.ts'
 import { virtualNetwork } from '../../testing/index.ts'
+import { RateLimitStore } from '../express-rate-limit/index.ts'
 import { SessionStore } from './index.ts'
 
 const SECRET = 'x'.repeat(32)
