@@ -27,7 +27,10 @@ const LOOPBACK = [
 ]
 
 /** Each keeps many processes busy, and they miss its deadlines beside other tests. */
-const ALONE = ['test/verify/loopback/hostile-peers.ts', 'test/verify/loopback/start-together.ts']
+const ALONE = [
+  'test/verify/loopback/hostile-peers.ts',
+  ...['', '-down', '-mixed'].map((suffix) => `test/verify/loopback/start-together${suffix}.ts`),
+]
 
 /** Matches the text of a test that changes or measures its whole process. */
 const USES_PROCESS =

@@ -41,7 +41,11 @@ export const SHARDS: Readonly<Record<string, Shard>> = {
     2,
     'dashboard-heap consumer platforms recipes runbooks package site quick-starts plugins playground dashboard sweep',
   ),
-  load: shard(1, 'overload ring replicas storm hostile-clients blocked-event-loop sigterm start start-together'),
+  load: shard(
+    1,
+    `overload ring replicas storm hostile-clients blocked-event-loop sigterm start start-together start-together-down
+    start-together-mixed`,
+  ),
   planner: shard(1, 'plan'),
   speed: shard(1, 'versus-brokers idle-cost population scale'),
   rivals: shard(1, 'packet-path versus-gossipsub versus-serf'), // these fail on a busy machine
