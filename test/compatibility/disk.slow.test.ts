@@ -10,7 +10,7 @@ import { ConsulLock } from '../../packages/agent/src/cli/kv/consul-lock.ts'
 import { VERSION } from '../../packages/agent/src/version.ts'
 import { crc32 } from '../../packages/hearsay/src/codec/index.ts'
 import * as hearsay from '../../packages/hearsay/src/index.ts'
-import { shardedMap } from '../../packages/hearsay/src/plugins.ts'
+import { embeddedStore, shardedMap } from '../../packages/hearsay/src/plugins.ts'
 import { fingerprint } from '../../packages/hearsay/src/transport/keyring.ts'
 import { parseReplayFile } from '../../packages/lab/src/sim/replay-file.ts'
 import { createDataNode } from '../support/data-node.ts'
@@ -38,9 +38,11 @@ function unpack(version: string, name: string): string {
   return folder
 }
 
-function unpackDataDir(version: string): string {
-  const dataDir = unpack(version, 'map')
-  for (const path of ['.', 'maps', 'processes', 'votes'].map((name) => join(dataDir, name)))
+function unpackDataDir(version: string, fixture = 'map'): string {
+  const dataDir = unpack(version, fixture)
+  for (const path of ['.', 'maps', 'processes', 'votes', 'stores', 'crdts', 'strong-store'].map((name) =>
+    join(dataDir, name),
+  ))
     if (existsSync(path)) chmodSync(path, 0o700) // Git does not keep the modes
   return dataDir
 }
@@ -98,6 +100,16 @@ describe.each(recordedVersions())('the files of %s', (version) => {
     const dataDir = unpackDataDir(version)
     await using node = await hearsay.createNode({ dataDir, key: CLUSTER_KEY, plugins: [shardedMap()] })
     expect(await node.shardedMap('sessions').get('asha')).toEqual({ cart: ['tea'] })
+  })
+
+  it.skipIf(version === '0.6.0')('restore the store, the CRDT and the strong store of a data directory', async () => {
+    const dataDir = unpackDataDir(version, 'replicas')
+    const plugins = [embeddedStore({ server: 'a' })]
+    await using node = await createDataNode({ name: 'a', dataDir, key: CLUSTER_KEY, plugins })
+    const hits = node.crdt('hits', hearsay.GCounter)
+    await hits.ready()
+    expect([(await node.store('config')).get('color')?.text, hits.value.value]).toEqual(['blue', 3])
+    expect((await node.strongStore.read({ prefix: '' })).entries).toMatchObject([{ key: 'leader' }])
   })
 
   it('restore the durable folders of a node that also has a data directory', async () => {

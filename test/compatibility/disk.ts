@@ -2,8 +2,8 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type Mailbox, mailbox } from 'hearsay-extras'
 import { type Agent, createAgent } from '../../packages/agent/src/index.ts'
-import { createNode, createRevocation } from '../../packages/hearsay/src/index.ts'
-import { shardedMap } from '../../packages/hearsay/src/plugins.ts'
+import { createNode, createRevocation, GCounter } from '../../packages/hearsay/src/index.ts'
+import { embeddedStore, shardedMap } from '../../packages/hearsay/src/plugins.ts'
 import { createReplayFile, type ReplayFile, stringifyReplayFile } from '../../packages/lab/src/sim/replay-file.ts'
 import { createDataNode, type DataNode } from '../support/data-node.ts'
 import { waitUntil } from '../support/wait-until.ts'
@@ -75,6 +75,7 @@ export async function recordDisk(root: string, identities: Identities): Promise<
   await recordNode(join(root, 'strict-node'), identities.a)
   await recordSnapshot(join(root, 'snapshot'))
   await recordMap(join(root, 'map'))
+  await recordReplicas(join(root, 'replicas'))
   await recordAgent(join(root, 'agent'), identities)
   await recordStrongAgent(join(root, 'strong-agent'), identities)
   writeFileSync(join(root, 'time.json'), `${Date.now()}\n`)
@@ -111,6 +112,17 @@ async function recordNode(folder: string, strict?: Identities['a']): Promise<voi
 async function recordMap(dataDir: string): Promise<void> {
   await using node = await createNode({ dataDir, key: CLUSTER_KEY, plugins: [shardedMap()] })
   await node.shardedMap('sessions').set('asha', { cart: ['tea'] }, { ttlMs: WEEK_MS })
+}
+
+/** Writes a store, a CRDT and the embedded strong store where a data directory keeps them. */
+export async function recordReplicas(dataDir: string): Promise<void> {
+  const plugins = [embeddedStore({ server: 'a' })]
+  await using node = await createDataNode({ name: 'a', dataDir, key: CLUSTER_KEY, plugins })
+  await (await node.store('config')).set('color', 'blue')
+  const hits = node.crdt('hits', GCounter)
+  hits.value.add(3)
+  await hits.flush()
+  await node.strongStore.transact({ operations: [{ type: 'put', key: 'leader', value: Uint8Array.of(1) }] })
 }
 
 async function recordSnapshot(folder: string): Promise<void> {

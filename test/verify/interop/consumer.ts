@@ -16,7 +16,8 @@ const OPTIONAL_PEERS = ['@opentelemetry/api', 'lmdb', 'multicast-dns', 'prom-cli
 /** The entry points whose types need no optional peer. */
 const WITHOUT_PEERS = /^hearsay(?:-extras.*|\/(?:plugins|plugin-api|core|testing|http))?$/
 const MAX_PACKAGES = 4
-const MAX_MEGABYTES = 12
+/** `koffi` and its binary take 4.2 MB of this. */
+const MAX_MEGABYTES = 17
 /** The minified bundle of an application that uses only the default plugins. */
 const MAX_BUNDLE_KILOBYTES = 700
 const ESBUILD = inProject('node_modules/.bin/esbuild')

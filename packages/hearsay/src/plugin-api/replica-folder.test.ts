@@ -98,14 +98,14 @@ describe('the workers of a data directory', () => {
   async function afterOutage(durable?: string) {
     const host = createHost()
     const { net, start } = host
-    const nodes = [await start(), await start(), await start()]
+    const nodes = [await start(), await start(), await start()] as const
     const workers = []
     for (const node of nodes) {
       const flags = await net.settle(node.store('flags', { codec: 'text', durable }))
       workers.push({ flags, hits: node.crdt('hits', GCounter) })
     }
     await net.settle(Promise.all(workers.flatMap(({ flags, hits }) => [flags.ready(), hits.ready()])))
-    net.partition(...nodes.map((node) => [node]))
+    net.partition([nodes[0]], [nodes[1]], [nodes[2]])
     for (const [i, { flags, hits }] of workers.entries()) {
       hits.value.add(10 ** i)
       await net.settle(Promise.all([flags.set(`${i}`, 'on'), hits.flush()]))

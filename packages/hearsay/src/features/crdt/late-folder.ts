@@ -109,11 +109,10 @@ export class LateFolder<S extends CrdtState<S>> implements ValueJournal {
     else this.opened.append(delta, replica)
   }
 
-  whenSaved(callback: () => void): void {
-    if (this.opened !== undefined) return this.opened.whenSaved(callback)
-    void this.#attempt.then(() =>
-      this.#context.run(() => (this.opened === undefined ? callback() : this.opened.whenSaved(callback))),
-    )
+  whenSaved(onSaved: () => void): void {
+    const forward = (): void => (this.opened === undefined ? onSaved() : this.opened.whenSaved(onSaved))
+    if (this.opened === undefined) void this.#attempt.then(() => this.#context.run(forward))
+    else forward()
   }
 
   /** Waits until the folder has been read, saves the replica's changes, and unlocks the folder. Never rejects. */
