@@ -50,7 +50,7 @@ export class FrameworkHandlers {
     const route = key && (Reflect.get(request, key) as Record<string, unknown> | undefined)
     if (typeof route?.['handler'] !== 'function' || this.#routes.has(route)) return
     this.#routes.add(route)
-    route['handler'] = this.#wrap(route['handler'] as FastifyFunction)
+    route['handler'] = this.#wrap(route['handler'] as FastifyFunction, true)
     // Routes share their error handlers, each of which inherits from the next outer one.
     for (
       let on = route['errorHandler'] as { func?: FastifyFunction };
@@ -72,13 +72,17 @@ export class FrameworkHandlers {
     for (const [name, listener] of this.#channels) unsubscribe(name, listener)
   }
 
-  #wrap(original: FastifyFunction): FastifyFunction {
+  #wrap(original: FastifyFunction, isHandler = false): FastifyFunction {
     const exchanges = this.#exchanges
     return function (this: unknown, ...args) {
       const result = original.apply(this, args)
       if (!isPromise(result)) return result
-      const end = exchanges.get(args.findLast((arg) => arg?.raw)?.raw ?? {})?.extend()
-      if (end !== undefined) result.then(end, end) // Fastify handles a rejection
+      const exchange = exchanges.get(args.findLast((arg) => arg?.raw)?.raw ?? {})
+      if (exchange === undefined) return result
+      const end = exchange.extend()
+      const ended = result.then(end, end) // Fastify handles a rejection
+      // Fastify 4 has no diagnostics channel for this. The extra step lets Fastify send the result first.
+      if (isHandler) void ended.then(() => exchange.onHandled())
       return result
     }
   }

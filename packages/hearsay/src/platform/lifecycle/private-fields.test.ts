@@ -3,12 +3,13 @@ import { createServer, get, type IncomingMessage, type RequestListener, type Ser
 import { type AddressInfo, connect, type Socket } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { fastify } from 'fastify'
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { fastify as fastify4 } from 'fastify-4'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { hideField } from '../../../../../test/support/hide-field.ts'
 import { fastifyHearsay } from '../../adapters/fastify/index.ts'
 import { virtualNetwork } from '../../testing/index.ts'
 import { Exchange } from './exchange.ts'
-import { FrameworkHandlers } from './framework-handlers.ts'
+import { FrameworkHandlers, type Tracked } from './framework-handlers.ts'
 import { ServerDrain } from './server-drain.ts'
 
 describe('a server of Node.js', () => {
@@ -100,6 +101,22 @@ describe('Fastify', () => {
       .setErrorHandler((_error, request) => step('errorHandler', request).then(() => 'handled'))
       .get('/', (request) => step('handler', request).then(() => Promise.reject(new Error('failed'))))
     expect([(await app.inject('/')).body, awaited]).toEqual(['handled', expected])
+  })
+
+  it('shows the end of an asynchronous handler in version 4, which has no diagnostics channel for it', async () => {
+    const exchanges = new WeakMap<object, Tracked>()
+    const handlers = new FrameworkHandlers(exchanges)
+    onTestFinished(() => handlers.dispose())
+    const onHandled = vi.fn()
+    const app = fastify4()
+      .addHook('onRequest', (request, _reply, done) => {
+        exchanges.set(request.raw, { extend: () => () => {}, onHandled })
+        handlers.watchFastifyRoute(request)
+        done()
+      })
+      .addHook('preHandler', async () => {})
+      .get('/', async () => onHandled.mock.calls.length)
+    expect([(await app.inject('/')).body, onHandled.mock.calls.length]).toEqual(['0', 1])
   })
 
   it.each([null, { handler: {} }, { errorHandler: { func: {} }, onSend: [{}] }])(
