@@ -22,18 +22,18 @@ export function optionalDependencyError(name: string, feature: string, cause: un
   return new HearsayError('ERR_UNSUPPORTED', text, { cause })
 }
 
-/** The oldest supported versions. The manifests accept any version, because npm would otherwise refuse to install. */
+/** The oldest supported versions. Only npm enforces the manifests' peer ranges, and flags turn that off. */
 const MIN_VERSIONS = {
   '@aws-sdk/client-s3': '3.1000.0',
   '@kubernetes/client-node': '1.4.0',
   '@opentelemetry/api': '1.7.0',
-  bullmq: '6.4.0',
+  bullmq: '5.0.0',
   'express-session': '1.17.0',
   'rate-limiter-flexible': '2.4.2',
-  ioredis: '5.0.0',
+  ioredis: '5.3.0',
   lmdb: '3.5.9',
   'multicast-dns': '7.2.5',
-  'prom-client': '14.0.0',
+  'prom-client': '13.0.0',
   'socket.io-adapter': '2.5.5',
   yjs: '13.6.0',
 }

@@ -1,15 +1,18 @@
 /** Exports a node's metrics through prom-client. Needs the package `prom-client`. */
 import { checkOptions, type DurationStats, withMethods } from 'hearsay-common'
 import { checkPeerVersion } from 'hearsay-common/node'
-import { register, type Registry, type RegistryContentType } from 'prom-client'
+import { register, type Registry } from 'prom-client'
 import type { Plugin } from '../../node/plugin.ts'
 import type { MetricLabels } from '../metrics/family.ts'
 import { exportNode, type Metric } from '../metrics/node-metrics.ts'
 
+/** The methods of a `Registry` that are used. The class has a type parameter only since prom-client 15. */
+type MetricRegistry = Pick<Registry, 'registerMetric' | 'removeSingleMetric'>
+
 /** Options for {@link prometheus}. */
 export interface PrometheusOptions {
   /** The registry that your application serves. Default: prom-client's global `register`. */
-  readonly registry?: Registry<RegistryContentType> | undefined
+  readonly registry?: MetricRegistry | undefined
 }
 
 /**
@@ -18,7 +21,7 @@ export interface PrometheusOptions {
  * registry.
  *
  * @throws {HearsayError} `ERR_BAD_OPTION` if `registry` is not a registry; `ERR_MISSING_DEPENDENCY` before
- *   prom-client 14.
+ *   prom-client 13.
  * @example
  * import { register } from 'prom-client'
  *
@@ -47,7 +50,7 @@ export function prometheus(options: PrometheusOptions = {}): Plugin {
  *
  * registerMetrics(register, [{ name: 'up_seconds', help: 'Uptime.', type: 'gauge', read: () => [[{}, process.uptime()]] }])
  */
-export function registerMetrics(registry: Registry<RegistryContentType>, metrics: readonly Metric[]): void {
+export function registerMetrics(registry: MetricRegistry, metrics: readonly Metric[]): void {
   for (const metric of metrics) {
     const { name, help, type } = metric
     const values = (): object[] =>
