@@ -4,7 +4,7 @@ import type { Finding, HearsayNode } from 'hearsay'
 import { errorMessage } from 'hearsay-common'
 import type { CatalogApi, DatacenterImport, FederationApi } from 'hearsay/plugins'
 import { ApiServer } from './api-server.ts'
-import { identify, isExported } from './export.ts'
+import { API_SERVICE, identify, isExported } from './export.ts'
 import { Exporter } from './exporter.ts'
 import { planImports } from './import.ts'
 import { ObjectCache } from './object-cache.ts'
@@ -20,7 +20,6 @@ export type CatalogNodeApi = CatalogApi & FederationApi & Pick<HearsayNode, 'nam
 
 /** The agents in a Kubernetes cluster find each other by registering a catalog service with this name. */
 const AGENTS = 'hearsay-kubernetes'
-const API_SERVICE = 'default/kubernetes'
 const BATCH_MS = 100
 const HANDOVER_MS = 500
 const TICK_MS = 2000

@@ -15,6 +15,8 @@ export interface Definition {
   readonly ports: readonly Port[]
 }
 
+const SUFFIX = '-clusterset'
+
 const label = v.pipe(v.string(), v.regex(DNS_LABEL))
 const port = v.object({
   name: v.union([v.literal(''), label]),
@@ -58,6 +60,11 @@ export function mergeDefinitions(bySource: ReadonlyMap<string, Definition>): Def
 /** Returns a string that identifies a port. Two ports have the same string only if they are equal. */
 export function describePort({ name, port: number, protocol }: Port): string {
   return `${name}${name === '' ? '' : ':'}${number}/${protocol}`
+}
+
+/** Returns the name for an imported Service. The name has a suffix, to avoid colliding with a local Service. */
+export function importedName(name: string): string {
+  return (name.length + SUFFIX.length <= 63 ? name : `${name.slice(0, 39)}-${shortHash(name)}`) + SUFFIX
 }
 
 /** Returns a hash for use in a name. */

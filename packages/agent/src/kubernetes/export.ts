@@ -1,9 +1,9 @@
 import type { Finding } from 'hearsay'
 import type { ExternalNode, ServiceRegistration } from 'hearsay/plugins'
-import { type Definition, parseDefinition, shortHash } from './definition.ts'
+import { type Definition, importedName, parseDefinition, shortHash } from './definition.ts'
 import { CatalogNames } from './names.ts'
 import { type ClusterState, groupBy, isManaged, keyOf, type KubeService, type KubeSlice } from './objects.ts'
-import { DNS_LABEL, type Port, serviceKeyOf, toPort } from './objects.ts'
+import { DEFINITION, DNS_LABEL, type Port, serviceKeyOf, SOURCE, toPort } from './objects.ts'
 import { problem } from './problems.ts'
 
 /**
@@ -17,6 +17,9 @@ export const EXPORTS = 'hearsay-kubernetes-exports'
  * the hash to check that their copy is complete and current.
  */
 export const MANIFEST = 'manifest'
+
+/** The key of the built-in Service that identifies a cluster. */
+export const API_SERVICE = 'default/kubernetes'
 
 /**
  * The catalog registrations for a Kubernetes cluster's exported Services. The {@link MANIFEST} instance is not
@@ -52,7 +55,7 @@ export function exportCluster(
   { services, slices }: ClusterState,
   listed: readonly ServiceRegistration[] = [],
 ): ClusterExport {
-  const definitions = new Map(listed.map(({ id, meta }) => [id, meta?.['definition']]))
+  const mainPortOf = recallMainPorts({ services, slices }, listed)
   const names = new CatalogNames()
   const age = (service: KubeService): string => `${service.metadata.creationTimestamp} ${keyOf(service)}`
   const slicesOf = groupBy(
@@ -62,7 +65,7 @@ export function exportCluster(
   const problems: Finding[] = []
   const oldestFirst = services.filter(isExported).sort((a, b) => (age(a) < age(b) ? -1 : 1))
   const instances = oldestFirst.flatMap((service) => {
-    const ports = names.orderPorts(service, parseDefinition(definitions.get(idOf(service)))?.ports[0])
+    const ports = names.orderPorts(service, mainPortOf(service))
     const result =
       ports === undefined
         ? 'its annotation hearsay/port is not the name or number of one of its ports'
@@ -72,6 +75,24 @@ export function exportCluster(
     return []
   })
   return { services: instances, problems: [...problems, ...names.problems] }
+}
+
+/**
+ * Returns a function that finds the main port of a Service's last export. The catalog forgets that port
+ * when all exporters stop, but the cluster's import of its own Service is stored in Kubernetes.
+ */
+function recallMainPorts(
+  { services, slices }: ClusterState,
+  listed: readonly ServiceRegistration[],
+): (service: KubeService) => Port | undefined {
+  const { name: cluster } = identify(services.find((service) => keyOf(service) === API_SERVICE))
+  const own = slices.filter(({ metadata }) => metadata.annotations?.[SOURCE]?.endsWith(`/${cluster}`))
+  const imported = new Map(own.map((slice) => [serviceKeyOf(slice), slice.metadata.annotations?.[DEFINITION]]))
+  const exported = new Map(listed.map(({ id, meta }) => [id, meta?.['definition']]))
+  return (service) => {
+    const { namespace, name } = service.metadata
+    return parseDefinition(exported.get(idOf(service)) ?? imported.get(`${namespace}/${importedName(name)}`))?.ports[0]
+  }
 }
 
 /** Returns the {@link MANIFEST} instance for `services`. Its health check passes only if `isCurrent` is true. */

@@ -2,9 +2,18 @@ import { isDeepStrictEqual } from 'node:util'
 import type { Finding } from 'hearsay'
 import { type Definition, describePort, mergeDefinitions, parseDefinition } from './definition.ts'
 import { type ClusterState, groupBy, isManaged, keyOf, type KubeObject, type KubeService } from './objects.ts'
-import { type KubeSlice, MANAGED_BY, MANAGER, type Resource, serviceKeyOf, toPort } from './objects.ts'
+import {
+  DEFINITION,
+  type KubeSlice,
+  MANAGED_BY,
+  MANAGER,
+  type Resource,
+  serviceKeyOf,
+  SOURCE,
+  toPort,
+} from './objects.ts'
 import { problem } from './problems.ts'
-import { buildSlices, DEFINITION, SOURCE, SYNCED_AT } from './slices.ts'
+import { buildSlices, SYNCED_AT } from './slices.ts'
 import type { Offer, Source } from './sources.ts'
 
 const CONFLICT = 'hearsay/conflict'

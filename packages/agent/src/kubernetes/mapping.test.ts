@@ -6,7 +6,7 @@ import { exportedService, HTTP, manyAddresses, routesOf, sliceOf } from '../../.
 import { dnsSettings } from '../dns/dns-options.ts'
 import { TYPE } from '../dns/records.ts'
 import { selectRecords } from '../dns/selection.ts'
-import { exportCluster, EXPORTS, manifestOf } from './export.ts'
+import { exportCluster, EXPORTS, identify, manifestOf } from './export.ts'
 import { type ImportPlan, planImports } from './import.ts'
 import { DNS_LABEL, type KubeService, type KubeSlice } from './objects.ts'
 import { readSources, type Source } from './sources.ts'
@@ -141,6 +141,18 @@ describe('the export', () => {
       services: [],
       problems: [{ message: expect.stringContaining('hearsay/port') }],
     })
+  })
+
+  it("recalls which port has its name from its own cluster's import, if the catalog has forgotten", () => {
+    const slice = sliceOf('web', ['10.0.0.1'], [{ ...HTTP, port: 8080 }, METRICS])
+    const importer = new Importer(new FakeCluster(exportedService('web', [METRICS, HTTP]), slice))
+    const own = identify(importer.cluster.service('kubernetes')).name
+    const mainPort = (): unknown =>
+      exportCluster(importer.cluster).services.find(({ name }) => name === 'web-shop')?.port
+    importer.settle(web('dc2', '10.0.0.2'))
+    expect(mainPort()).toBe(9090)
+    importer.settle({ ...web('dc1', '10.0.0.1'), name: `dc1/${own}` })
+    expect(mainPort()).toBe(8080)
   })
 
   it('shortens names to distinct DNS labels', () => {

@@ -14,7 +14,7 @@ export class CatalogNames {
   /**
    * Returns a Service's ports, with the main port first. The main port is listed under the Service's own name. Returns
    * undefined if the annotation `hearsay/port` names a port that does not exist.
-   * @param previous - The main port that the catalog has now. It keeps the name, because clients are using it.
+   * @param previous - The main port of the last export. It keeps the name, because clients are using it.
    */
   orderPorts(service: KubeService, previous: Port | undefined): Port[] | undefined {
     const ports = (service.spec.ports ?? []).map(toPort)
@@ -30,7 +30,7 @@ export class CatalogNames {
           'ERR_KUBERNETES_CONFLICT',
           `${keyOf(service)}: its catalog name stays with a port that is no longer the first; annotate it with hearsay/port=${main.name}`,
         ),
-        advice: 'add the annotation, or the first port gets the name when all exporting agents are stopped at once',
+        advice: 'add the annotation, so that the name does not depend on the history of the Service',
       })
     return [main, ...ports.filter((port) => port !== main)]
   }

@@ -57,6 +57,12 @@ export const DNS_LABEL: RegExp = /^[a-z0-9](?:[-a-z0-9]{0,61}[a-z0-9])?$/
 /** The label that ties an EndpointSlice to its Service. */
 export const SERVICE_NAME = 'kubernetes.io/service-name'
 
+/** The annotation that records where a slice came from. */
+export const SOURCE = 'hearsay/source'
+
+/** The annotation that holds the Service's definition, as JSON. The definition comes from the slice's source. */
+export const DEFINITION = 'hearsay/definition'
+
 /** The labels that mark an object as hearsay's own. */
 export const MANAGED_BY = {
   services: 'app.kubernetes.io/managed-by',

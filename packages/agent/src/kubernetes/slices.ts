@@ -1,14 +1,20 @@
 import type { Finding } from 'hearsay'
 import { formatIp, isLoopback, parseIp } from 'hearsay-common'
 import { describePort, shortHash } from './definition.ts'
-import { groupBy, keyOf, type KubeSlice, MANAGED_BY, MANAGER, type Port, SERVICE_NAME } from './objects.ts'
+import {
+  DEFINITION,
+  groupBy,
+  keyOf,
+  type KubeSlice,
+  MANAGED_BY,
+  MANAGER,
+  type Port,
+  SERVICE_NAME,
+  SOURCE,
+} from './objects.ts'
 import { problem } from './problems.ts'
 import type { Endpoint, Offer } from './sources.ts'
 
-/** The annotation that records where a slice came from. */
-export const SOURCE = 'hearsay/source'
-/** The annotation that holds the Service's definition, as JSON. The definition comes from the slice's source. */
-export const DEFINITION = 'hearsay/definition'
 /** The annotation that records when an importer last checked the slice against its source. */
 export const SYNCED_AT = 'hearsay/synced-at'
 

@@ -1,14 +1,12 @@
 import type { Finding } from 'hearsay'
 import type { ServiceInstance } from 'hearsay/plugins'
-import { type Definition, parseDefinition, shortHash } from './definition.ts'
+import { type Definition, importedName, parseDefinition } from './definition.ts'
 import { digestOf, EXPORTS, MANIFEST } from './export.ts'
 import { groupBy } from './objects.ts'
 import { problem } from './problems.ts'
 
 /** The tag that selects a catalog service for import. */
 const IMPORT_TAG = 'kubernetes-import'
-
-const SUFFIX = '-clusterset'
 
 /** A backend that serves one port of a Kubernetes Service. */
 export interface Endpoint {
@@ -80,11 +78,6 @@ export function readSources(datacenter: string, instances: readonly ServiceInsta
     return define(json, name).map((definition) => ({ definition, endpoints }))
   })
   return { sources: [...clusters, { name: `${datacenter}/catalog`, offers }], problems }
-}
-
-/** Returns the name for an imported Service. The name has a suffix, to avoid colliding with a local Service. */
-function importedName(name: string): string {
-  return (name.length + SUFFIX.length <= 63 ? name : `${name.slice(0, 39)}-${shortHash(name)}`) + SUFFIX
 }
 
 function servicePort({ meta, port }: ServiceInstance): number {
