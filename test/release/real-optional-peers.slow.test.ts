@@ -19,23 +19,26 @@ function writePackage(folder: string, manifest: object): string {
   return folder
 }
 
-it.each(['hearsay', 'agent', 'lab'])('installs packages/%s beside old versions of all its optional peers', (folder) => {
-  const { peerDependencies, peerDependenciesMeta } = manifestOf(folder)
-  const manifests = [
-    { name: 'hearsay', peerDependencies, peerDependenciesMeta },
-    ...Object.keys(peerDependencies).map((name) => ({ name })),
-  ]
-  const dependencies = manifests.map((manifest, i) => {
-    const cwd = join(root, `${folder}-${i}`)
-    writePackage(join(cwd, 'package'), { ...manifest, version: '0.1.0' })
-    spawnSync('tar', ['czf', 'package.tgz', 'package'], { cwd })
-    return [manifest.name, `file:${join(cwd, 'package.tgz')}`]
-  })
-  const cwd = writePackage(join(root, folder), { dependencies: Object.fromEntries(dependencies) })
-  const flags = ['--offline', '--package-lock-only', '--no-audit']
-  const { status, stderr } = spawnSync('npm', ['install', ...flags], { cwd, encoding: 'utf8' })
-  expect(status, stderr).toBe(0)
-})
+it.each(['hearsay', 'agent', 'lab'])(
+  'installs packages/%s beside the oldest versions of its optional peers',
+  (folder) => {
+    const { peerDependencies, peerDependenciesMeta } = manifestOf(folder)
+    const manifests = [
+      { name: 'hearsay', version: '0.1.0', peerDependencies, peerDependenciesMeta },
+      ...Object.entries(peerDependencies).map(([name, range]) => ({ name, version: /[\d.]+/.exec(range)?.[0] })),
+    ]
+    const dependencies = manifests.map((manifest, i) => {
+      const cwd = join(root, `${folder}-${i}`)
+      writePackage(join(cwd, 'package'), manifest)
+      spawnSync('tar', ['czf', 'package.tgz', 'package'], { cwd })
+      return [manifest.name, `file:${join(cwd, 'package.tgz')}`]
+    })
+    const cwd = writePackage(join(root, folder), { dependencies: Object.fromEntries(dependencies) })
+    const flags = ['--offline', '--package-lock-only', '--no-audit']
+    const { status, stderr } = spawnSync('npm', ['install', ...flags], { cwd, encoding: 'utf8' })
+    expect(status, stderr).toBe(0)
+  },
+)
 
 it.each(['require', 'await import'])('names the version that each feature needs, with %s', (load) => {
   const cwd = join(root, load)
