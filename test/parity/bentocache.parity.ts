@@ -2,7 +2,7 @@ import { MemoryTransport } from '@boringnode/bus/transports/memory'
 import { BentoCache, bentostore } from 'bentocache'
 import { MemoryDriver, memoryDriver } from 'bentocache/drivers/memory'
 import { withHearsayBus } from 'hearsay/bentocache'
-import { cache } from 'hearsay/plugins'
+import { cache as cachePlugin } from 'hearsay/plugins'
 import { virtualNetwork } from 'hearsay/testing'
 import { LRUCache } from 'lru-cache'
 import { chooser } from './choose.ts'
@@ -52,7 +52,7 @@ function nextMillisecond(): void {
 
 async function compare(seed: number, settings: Settings): Promise<Step[]> {
   const choose = chooser(seed)
-  const net = virtualNetwork({ seed, plugins: settings.hasCachePlugin ? [cache()] : [] })
+  const net = virtualNetwork({ seed, plugins: settings.hasCachePlugin ? [cachePlugin()] : [] })
   const nodes = await net.createCluster(2)
   await net.advance(5000)
   const sides = [

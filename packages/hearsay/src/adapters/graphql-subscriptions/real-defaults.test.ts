@@ -57,7 +57,7 @@ describe('with default options, a subscription', () => {
     const { net, local } = await start()
     const received: unknown[] = []
     const reading = (async () => {
-      for await (const value of local.asyncIterableIterator('x')) {
+      for await (const value of local.asyncIterator('x')) {
         if (received.push(value) === 1500) return
         if (received.length % 100 === 1) await net.sleep(1000)
       }

@@ -109,14 +109,16 @@ describe('Fastify', () => {
     onTestFinished(() => handlers.dispose())
     const onHandled = vi.fn()
     const app = fastify4()
-      .addHook('onRequest', (request, _reply, done) => {
-        exchanges.set(request.raw, { extend: () => () => {}, onHandled })
+      .addHook('onRequest', (request, reply, done) => {
+        exchanges.set(reply.raw, { extend: () => () => {}, onHandled })
         handlers.watchFastifyRoute(request)
         done()
       })
       .addHook('preHandler', async () => {})
       .get('/', async () => onHandled.mock.calls.length)
-    expect([(await app.inject('/')).body, onHandled.mock.calls.length]).toEqual(['0', 1])
+    expect((await app.inject('/')).body).toBe('0')
+    await new Promise((resolve) => setImmediate(resolve))
+    expect(onHandled).toHaveBeenCalledOnce()
   })
 
   it.each([null, { handler: {} }, { errorHandler: { func: {} }, onSend: [{}] }])(
