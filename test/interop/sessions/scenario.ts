@@ -32,9 +32,9 @@ const UNKNOWN = Symbol('unknown')
 const USERS = 50
 const FLOOD = 2000
 /** The anonymous client's sessions need several times the memory that a map gets. Every second one is small. */
-const ANONYMOUS = { count: 6000, bytes: 32_000 }
-/** The heap that Node.js chooses in a container with 512 MB, and the memory that a map gets there. */
-const CONTAINER = { flags: ['--max-old-space-size=256', '--max-semi-space-size=1'], mapBytes: '26mb' }
+const ANONYMOUS = { count: 6000, bytes: 64_000 }
+/** The heap that Node.js chooses in a container with 512 MB, and the memory that the maps share there. */
+const CONTAINER = { flags: ['--max-old-space-size=256', '--max-semi-space-size=1'], mapBytes: '52mb' }
 const ACTIVE_USERS = 5
 /** The limit of 100 ms is checked in virtual time. This one only tells a late backup from none. */
 const FORGOTTEN_MS = 2000
@@ -197,7 +197,7 @@ export async function runScenario(backend: 'hearsay' | 'redis', rounds: number):
     await fill(false, async (user) => void loggedIn.push(user))
     evicted.byFlood = await countLoggedOut(loggedIn)
     const active = loggedIn.splice(-ACTIVE_USERS)
-    await get(`/remember?bytes=${ANONYMOUS.bytes}`, loggedIn[0]) // a map evicts large sessions long before small ones
+    await get(`/remember?bytes=${ANONYMOUS.bytes}`, loggedIn[0]) // a map evicts oversized sessions long before small ones
     await sleep(1100) // Redis measures idleness in seconds
     await fill(true, (user) => countLoggedOut([user, ...active]).then((count) => void (evicted.active += count)))
     evicted.idle = await countLoggedOut(loggedIn)

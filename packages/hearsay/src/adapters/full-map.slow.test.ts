@@ -155,15 +155,19 @@ it('reports a map that does not fit after a scale-down, and recovers when member
 
 describe('a full map of sessions', () => {
   // regression: one-client-within-the-rate-limit-logs-everyone-out
-  it('evicts huge sessions before small ones that have been idle for longer', async () => {
-    const site = await openSite(2)
-    await site.logIn(KEYS)
-    for (let i = 0; i < 150; i++) {
-      await site.logIn([`huge-${i}`], 32_000)
-      await site.cluster.net.advance(1000)
-    }
-    expect([await site.missing(KEYS), await site.missing(['huge-0', 'huge-149'])]).toEqual([[], ['huge-0']])
-  })
+  it.each([5, KEYS.length])(
+    'evicts huge sessions before %i small ones that have been idle for longer',
+    async (count) => {
+      const site = await openSite(2)
+      const users = KEYS.slice(0, count)
+      await site.logIn(users)
+      for (let i = 0; i < 150; i++) {
+        await site.logIn([`huge-${i}`], 32_000)
+        await site.cluster.net.advance(1000)
+      }
+      expect([await site.missing(users), await site.missing(['huge-0', 'huge-149'])]).toEqual([[], ['huge-0']])
+    },
+  )
 
   // regression: redirect-overtakes-the-session-save
   it('lets no save wait for the write that records the first use', async () => {

@@ -20,10 +20,11 @@ const NEARLY_FULL = 3 / 4
 /** A search looks at this many entries, and takes the stalest ones until it has a sixteenth of their size. */
 const SAMPLE = { size: 1024, share: 1 / 16 } as const
 /**
- * An entry is **oversized** above `bytes`, or above `medians` times the median size if that is more. For every `step`th
- * of that threshold beyond it, its idle time counts once more. At twice the threshold, a minute counts as an hour.
+ * An entry is **oversized** above `bytes`, or above `multiple` times the smallest entry if that is more. For every
+ * `step`th of that threshold beyond it, its idle time counts once more. At twice the threshold, a minute counts as an
+ * hour. The median would not do for the smallest entry, because a client with many huge sessions decides the median.
  */
-const OVERSIZED = { bytes: 16_384, medians: 4, step: 64 } as const
+const OVERSIZED = { bytes: 16_384, multiple: 4, step: 64 } as const
 /** One step of {@link Eviction.shrink} frees this share of `maxBytes`. */
 const SHRINK_SHARE = 1 / 500
 /** After this node has asked an entry's owner to evict the entry, it does not choose that entry again for this long. */
@@ -238,8 +239,8 @@ export class Eviction {
  * {@link OVERSIZED} entry, so that a client cannot displace many active users with a few huge sessions.
  */
 export function stalestFirst(sample: readonly Ranked[], now: number): (a: Ranked, b: Ranked) => number {
-  const median = Float64Array.from(sample, ({ size }) => size).sort()[(sample.length - 1) >> 1] ?? 0
-  const threshold = Math.max(OVERSIZED.bytes, OVERSIZED.medians * median)
+  const smallest = sample.reduce((min, { size }) => Math.min(min, size), Infinity)
+  const threshold = Math.max(OVERSIZED.bytes, OVERSIZED.multiple * smallest)
   const stalenessOf = ({ usedAt, size }: Ranked): number =>
     (now - usedAt + 1) * (1 + OVERSIZED.step * Math.max(0, size / threshold - 1))
   return (a, b) => stalenessOf(b) - stalenessOf(a)
