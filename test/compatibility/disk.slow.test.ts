@@ -102,16 +102,6 @@ describe.each(recordedVersions())('the files of %s', (version) => {
     expect(await node.shardedMap('sessions').get('asha')).toEqual({ cart: ['tea'] })
   })
 
-  it.skipIf(version === '0.6.0')('restore the store, the CRDT and the strong store of a data directory', async () => {
-    const dataDir = unpackDataDir(version, 'replicas')
-    const plugins = [embeddedStore({ server: 'a' })]
-    await using node = await createDataNode({ name: 'a', dataDir, key: CLUSTER_KEY, plugins })
-    const hits = node.crdt('hits', hearsay.GCounter)
-    await hits.ready()
-    expect([(await node.store('config')).get('color')?.text, hits.value.value]).toEqual(['blue', 3])
-    expect((await node.strongStore.read({ prefix: '' })).entries).toMatchObject([{ key: 'leader' }])
-  })
-
   it('restore the durable folders of a node that also has a data directory', async () => {
     const dataDir = unpackDataDir(version)
     const outside = unpack(version, 'node')
@@ -210,6 +200,19 @@ describe.each(recordedVersions())('the files of %s', (version) => {
     expect(parseReplayFile(readFileSync(join(fixtureFolder(version), 'disk/replay.json'), 'utf8'))).toEqual(REPLAY)
   })
 })
+
+it.for(recordedVersions().filter((version) => version !== '0.6.0'))(
+  'the data directory of %s has its store, its CRDT and its strong store',
+  async (version) => {
+    const dataDir = unpackDataDir(version, 'replicas')
+    const plugins = [embeddedStore({ server: 'a' })]
+    await using node = await createDataNode({ name: 'a', dataDir, key: CLUSTER_KEY, plugins })
+    const hits = node.crdt('hits', hearsay.GCounter)
+    await hits.ready()
+    expect([(await node.store('config')).get('color')?.text, hits.value.value]).toEqual(['blue', 3])
+    expect((await node.strongStore.read({ prefix: '' })).entries).toMatchObject([{ key: 'leader' }])
+  },
+)
 
 describe('the files of the current version', () => {
   const identities = readFixture(VERSION, 'identities.json') as Identities

@@ -36,7 +36,8 @@ it('a project can be copied with everything in its data directory, while its nod
 })
 
 // regression: child-processes-inherit-the-session-files
-it.runIf(process.platform === 'linux')('a child process inherits no file of the data directory', async () => {
+it('a child process inherits no file of the data directory', async (context) => {
+  if (process.platform !== 'linux') context.skip('needs /proc')
   const project = createProject()
   await start(project)
   const filesOf = (pid: number | string): string => spawnSync('ls', ['-l', `/proc/${pid}/fd/`]).stdout.toString()

@@ -156,6 +156,7 @@ describe('a standalone build', () => {
         return response !== undefined
       })
       expect(await response?.text(), server.output).toBe(visits)
+      expect(server.output).not.toContain('commit thread')
       await server.kill()
     }
   })

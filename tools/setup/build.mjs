@@ -212,6 +212,9 @@ async function bundle(packageName, input, output) {
       input,
       external: (id) => !isBundled(id) && isPackage(id),
       resolve,
+      ...(output.format === 'cjs' && {
+        transform: { target: 'node20', define: { 'import.meta.resolve': 'undefined' } },
+      }),
       plugins: [{ name: COMMON, resolveId, load }, ASCII_ONLY],
       experimental: { attachDebugInfo: 'none' },
     },

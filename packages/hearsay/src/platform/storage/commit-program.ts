@@ -10,6 +10,8 @@ export interface CommitSetup {
   readonly deleted: number
   /** The files from which `lmdb` is searched. */
   readonly origins: readonly string[]
+  /** The ES module of `lmdb`, if it is known. A standalone build has only that entry point. */
+  readonly moduleFile: string | undefined
   /** The native modules that the main thread has loaded. */
   readonly addons: readonly string[]
 }
@@ -35,7 +37,13 @@ export interface CommitFailure {
  */
 export function commitProgram(load: NodeJS.Require, port: MessagePort, setup: CommitSetup): void {
   const { state, flags } = setup
-  const lmdb = load(load.resolve('lmdb', { paths: setup.origins.slice() })) as typeof import('lmdb')
+  let entry = setup.moduleFile
+  try {
+    entry = load.resolve('lmdb', { paths: setup.origins.slice() })
+  } catch (error) {
+    if (entry === undefined) throw error
+  }
+  const lmdb = load(entry) as typeof import('lmdb')
   const { statSync } = load('node:fs') as typeof import('node:fs')
   // Two copies of the native module in one process would break each other's file locks.
   const second = Object.keys(load.cache).find(

@@ -47,6 +47,14 @@ export async function openOnThread(path: string, options: RootDatabaseOptions): 
   }
 }
 
+function lmdbModule(): string | undefined {
+  try {
+    return fileURLToPath(import.meta.resolve('lmdb'))
+  } catch {
+    return undefined // this is the CommonJS build, or a bundle
+  }
+}
+
 function warnOfPool(cause: unknown): void {
   const problem = `writes to the disk share libuv's thread pool, where password hashing can delay them`
   const warning = `${problem}, because hearsay cannot use its commit thread: ${errorMessage(cause)}`
@@ -71,6 +79,7 @@ class CommitThread {
       flags: { busy: BUSY, exiting: EXITING },
       deleted: DELETED,
       origins: [library, process.argv[1], '.'].filter((origin) => origin !== undefined),
+      moduleFile: lmdbModule(),
       addons: Object.keys(cache).filter((file) => file.endsWith('.node')),
     }
     this.#worker = new Worker(SOURCE, {
