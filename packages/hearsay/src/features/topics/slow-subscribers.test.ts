@@ -137,3 +137,52 @@ describe('a slow subscriber with overflow: block', () => {
     expect(() => node.topic('t', { limit: Number.NaN })).toThrow('limit is NaN')
   })
 })
+
+describe('a slow subscriber with default options', () => {
+  async function burst(net: VirtualNetwork, topic: Topic, count: number, bytes: number): Promise<void> {
+    await net.settle(Promise.all(range(1, count).map((i) => topic.publish(`${i}`.padEnd(bytes)))))
+    await net.advance(2000)
+  }
+
+  it('gets all of a burst, without slowing the publisher down', async () => {
+    const net = virtualNetwork()
+    const [a, b] = (await createJoinedCluster(net, 2)) as NodeTriple
+    const topic = b.topic('t')
+    const gaps = gapsOf(topic)
+    const subscriber = topic.messages()
+    await burst(net, a.topic('t'), 3000, 1)
+    expect([topic.waiting, gaps.length]).toEqual([3000, 0])
+    expect(await read(net, subscriber, 3000)).toEqual(range(1, 3000))
+  })
+
+  it('shares a bounded buffer with the other iterators of its node, and frees its part', async () => {
+    const net = virtualNetwork()
+    const node = await net.createNode()
+    const topic = node.topic('t')
+    const waitingAfterBurst = async (iterators: number): Promise<number> => {
+      const subscribers = range(1, iterators).map(() => topic.messages())
+      await burst(net, topic, 1024 + 300, 2 ** 17 - 256)
+      const { waiting } = topic
+      for (const subscriber of subscribers) await subscriber.return?.()
+      return waiting - 1024 * iterators
+    }
+    expect([await waitingAfterBurst(4), await waitingAfterBurst(1)]).toEqual([512, 256])
+  })
+})
+
+describe('a gap', () => {
+  it.each([
+    [false, ['ERR_MISSED_MESSAGES']],
+    [true, []],
+  ])('is a warning unless the topic has a gap listener (%s)', async (hasListener, expected) => {
+    const net = virtualNetwork()
+    const node = await net.createNode()
+    const codes: string[] = []
+    node.on('warning', ({ code }) => codes.push(code))
+    const topic = node.topic('t', { codec: 'json' }).on('message', () => {})
+    if (hasListener) topic.on('gap', () => {})
+    await net.settle(node.topic('t').publish('{'))
+    await net.advance(100)
+    expect(codes).toEqual(expected)
+  })
+})

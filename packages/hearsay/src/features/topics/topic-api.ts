@@ -106,7 +106,7 @@ export interface TopicOptions<T = Uint8Array> {
   readonly delivery?: Delivery
   /** Whether to also deliver this node's own messages. Default: `true`. */
   readonly includeOwn?: boolean
-  /** The maximum number of buffered messages per async iterator. Default: 1024. */
+  /** The maximum number of buffered messages per async iterator. Default: 1024, plus up to 32 MiB if `overflow` is not set. */
   readonly limit?: number
   /**
    * What happens when an iterator has `limit` messages buffered. `'drop'` (default) drops the oldest message and emits

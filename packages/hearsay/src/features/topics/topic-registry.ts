@@ -46,6 +46,7 @@ const MAX_NAMED = 10
 export class TopicRegistry implements TopicHost {
   readonly clock: Host
   readonly backpressure: Backpressure
+  readonly sharedBuffer: TopicHost['sharedBuffer'] = { bytes: 0 }
   readonly tracing: Tracing
   readonly validationStats = { accepted: 0, rejected: 0, ignored: 0, unvalidated: 0, noQuorum: 0 }
   readonly #confirmers: ReturnType<typeof confirmers.setup>

@@ -1,3 +1,4 @@
+import { Fifo } from 'hearsay-common'
 import { BoundedStream, type BoundedStreamOptions } from 'hearsay-common/io'
 import type { TopicMessage } from './topic-api.ts'
 
@@ -63,6 +64,65 @@ export class TopicSubscriber extends BoundedStream<Message> {
 const MAX_BYTES = 64 * 1024 * 1024
 /** The approximate memory overhead of one message, in bytes. It excludes the payload. */
 const OVERHEAD = 256
+
+/** The memory that the {@link ElasticSubscriber}s of a node use beyond their limits, in bytes. */
+export interface SharedBuffer {
+  bytes: number
+}
+
+/**
+ * A subscriber that absorbs bursts. Beyond its limit, it uses a buffer that the node's subscribers share. It may take
+ * only half of that buffer, so that an abandoned iterator leaves room for the others.
+ */
+export class ElasticSubscriber extends TopicSubscriber {
+  readonly #shared: SharedBuffer
+  /** The size of each message that has arrived while the subscriber was at its limit. */
+  readonly #sizes = new Fifo<number>()
+  #bytes = 0
+
+  constructor(
+    options: BoundedStreamOptions,
+    shared: SharedBuffer,
+    host: SubscriberHost,
+    onEnd: (subscriber: TopicSubscriber) => void,
+  ) {
+    super(options, host, onEnd)
+    this.#shared = shared
+  }
+
+  override end(): void {
+    while (this.#sizes.length > 0) this.#free()
+    super.end()
+  }
+
+  protected override hasRoom(): boolean {
+    return super.hasRoom() || (this.#bytes < MAX_BYTES / 2 && this.#shared.bytes < MAX_BYTES)
+  }
+
+  protected override onQueued({ payload }: Message): void {
+    if (this.length <= this.limit) return
+    this.#sizes.push(OVERHEAD + payload.length)
+    this.#add(OVERHEAD + payload.length)
+  }
+
+  protected override onConsumed(): void {
+    this.#free()
+  }
+
+  protected override onDropped(oldest: Message): void {
+    this.#free()
+    super.onDropped(oldest)
+  }
+
+  #free(): void {
+    if (this.#sizes.length > 0) this.#add(-(this.#sizes.shift() as number))
+  }
+
+  #add(bytes: number): void {
+    this.#bytes += bytes
+    this.#shared.bytes += bytes
+  }
+}
 
 /**
  * A subscriber that pauses publishers when its buffer fills up, and resumes them when the buffer is half empty. If the

@@ -19,7 +19,7 @@ import {
   encodeValue,
   resolveCodec,
 } from '../../plugin-api/codec.ts'
-import { Handle } from '../../plugin-api/handle.ts'
+import { Handle, subjectOf } from '../../plugin-api/handle.ts'
 import type { Context } from '../../plugin-api/context.ts'
 import { OperationChannel } from '../../plugin-api/operations.ts'
 import type { Backpressure } from './backpressure.ts'
@@ -35,7 +35,13 @@ import type {
   TopicOptions,
 } from './topic-api.ts'
 import { copyConfirm } from './topic-options.ts'
-import { BlockingSubscriber, type SubscriberHost, TopicSubscriber } from './topic-subscriber.ts'
+import {
+  BlockingSubscriber,
+  ElasticSubscriber,
+  type SharedBuffer,
+  type SubscriberHost,
+  TopicSubscriber,
+} from './topic-subscriber.ts'
 import type { QueueOutput, ValidationQueue } from './validation-queue.ts'
 
 /** A message before its payload is decoded. */
@@ -62,6 +68,7 @@ export interface Subscription {
 export interface TopicHost {
   readonly clock: Pick<Host, 'now' | 'elapsed' | 'schedule'>
   readonly backpressure: Pick<Backpressure, 'hold' | 'release' | 'cancel'>
+  readonly sharedBuffer: SharedBuffer
   onMissed(topic: string): void
   /** Publishes a message. The payload is copied before the call returns. `trace` is a packed trace context. */
   publish(
@@ -85,6 +92,8 @@ export interface TopicHost {
 
 /** The default of `blockTimeoutMs`. */
 const BLOCK_TIMEOUT_MS = 30_000
+/** The reasons of the gaps that are certain, and that the application has not asked for. */
+const LOSSES: readonly TopicGap['reason'][] = ['lost', 'slow', 'undecodable']
 const BYTES = resolveCodec('bytes')
 const PUBLISHES = new OperationChannel('hearsay:publish')
 const MESSAGES = new OperationChannel('hearsay:message')
@@ -137,6 +146,7 @@ class Message<T> implements TopicMessage<T> {
  * for await (const { from, text } of orders) console.log(from, text)
  */
 export class Topic<T = Uint8Array> extends Handle<TopicEvents<T>> implements AsyncIterable<TopicMessage<T>> {
+  readonly #context: Context
   readonly #node: BaseNode
   readonly #lifecycle: Lifecycle
   readonly #host: TopicHost
@@ -151,6 +161,7 @@ export class Topic<T = Uint8Array> extends Handle<TopicEvents<T>> implements Asy
   constructor(context: Context, host: TopicHost, name: string, options: TopicOptions<T>) {
     const codec = resolveCodec(options.codec) as Codec<T>
     super(context, 'topic', name, options.signal)
+    this.#context = context
     this.#node = context.node
     this.#lifecycle = lifecycleOf(context.node)
     this.#host = host
@@ -336,6 +347,8 @@ export class Topic<T = Uint8Array> extends Handle<TopicEvents<T>> implements Asy
     const options = { ...(limit === undefined ? {} : { limit }), ...(signal === undefined ? {} : { signal }) }
     const onEnd = (ended: TopicSubscriber): void => void this.#subscribers.delete(ended)
     if (overflow === 'block') return new BlockingSubscriber(options, blockTimeoutMs, subscriberHost, onEnd)
+    if (overflow === undefined && limit === undefined && this.#mode !== 'best-effort')
+      return new ElasticSubscriber(options, host.sharedBuffer, subscriberHost, onEnd)
     return new TopicSubscriber(options, subscriberHost, onEnd)
   }
 
@@ -366,6 +379,15 @@ export class Topic<T = Uint8Array> extends Handle<TopicEvents<T>> implements Asy
   }
 
   #emitGap(gap: TopicGap): void {
-    if (!this.isClosed) this.dispatch('gap', gap)
+    if (this.isClosed) return
+    if (this.listenerCount('gap') > 0) return this.dispatch('gap', gap)
+    const { overflow, limit, delivery } = this.#options
+    const isChosen =
+      gap.reason === 'slow' &&
+      (overflow === 'drop' || (overflow === undefined && limit !== undefined) || delivery === 'best-effort')
+    if (isChosen || !LOSSES.includes(gap.reason)) return
+    const subject = subjectOf('topic', this.name)
+    const message = `${subject} has missed messages from ${gap.from} (reason: ${gap.reason}): listen for its "gap" event, and reload what depends on them`
+    this.#context.warn({ code: 'ERR_MISSED_MESSAGES', message, subject })
   }
 }
