@@ -1,5 +1,6 @@
 import { LRUCache } from 'lru-cache'
 import { describe, expect, it } from 'vitest'
+import { rejectingFirewall } from '../../../../../test/support/rejecting-firewall.ts'
 import { type VirtualNetworkOptions, virtualNetwork } from '../../testing/index.ts'
 import { type Cache, type CacheOptions, type CachePluginOptions, cache } from '../../plugins.ts'
 
@@ -178,6 +179,24 @@ describe('the staleness bound', () => {
     net.heal()
     await net.until(() => caches.every(({ isConfirmed }) => isConfirmed), 120_000)
     expect(holders()).toBe(0)
+  })
+
+  it('holds behind a firewall that rejects connections', async () => {
+    const net = virtualNetwork()
+    let isolated = ''
+    const firewall = rejectingFirewall((from, to) => from === isolated || to === isolated)
+    const nodes = await net.createCluster(3, () => ({ plugins: [cache(), firewall] as const }))
+    const [writer, ...readers] = nodes.map((node) => node.cache('c')) as [Cache, Cache, Cache]
+    await net.until(() => [writer, ...readers].every(({ isConfirmed }) => isConfirmed))
+    isolated = nodes[0]?.address as string
+    net.drop('udp', nodes.slice(0, 1), nodes.slice(1))
+    net.drop('udp', nodes.slice(1), nodes.slice(0, 1))
+    await net.advance(60_000)
+    expect(nodes[1]?.member(nodes[0]?.name as string)?.status).toBe('failed')
+    for (const reader of readers) await reader.wrap('k', () => 'old')
+    await writer.invalidate('k')
+    await net.advance(10_000)
+    expect(readers.map((reader) => reader.get('k'))).toEqual([undefined, undefined])
   })
 
   it('holds for the first read after a pause, before any timer has run', async () => {

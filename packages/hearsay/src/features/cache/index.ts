@@ -1,5 +1,6 @@
 import { checkOptions, positiveNumbers } from 'hearsay-common'
 import type { RuntimeEvent } from '../../core/event.ts'
+import { instanceIn } from '../../node/metadata.ts'
 import type { Plugin } from '../../node/plugin.ts'
 import { watchIncompatible } from '../../plugin-api/context.ts'
 import { DrainState } from '../../plugin-api/drain-state.ts'
@@ -24,6 +25,8 @@ const SUSPEND_MS = 1000
  * message just clear their caches.
  */
 const FINAL_WAIT_MS = 1000
+/** About this many members keep an idle connection to each member. One of them is enough to prove its exit. */
+const WATCHERS = 16
 
 /**
  * Adds `node.cache()`, which provides local caches that are invalidated across the cluster.
@@ -71,9 +74,19 @@ export function cache(options: CachePluginOptions = {}): Plugin<CacheApi, never,
         const message = `the caches have stopped waiting for ${name}: if it is still running, they miss its invalidations until it returns`
         context.warn({ code: 'ERR_MEMBER_LOST', message, peer: name })
       })
+      // A firewall can refuse a connection too, so between hosts only a closed idle connection proves an exit.
+      mounted.on('member-joined', ({ member: { node: name, peer } }) => {
+        const other = mounted.peers.instanceOf(peer)
+        if (other !== undefined && (instance + other) % mounted.peers.neighbors.length < WATCHERS)
+          membership.liveness.watch({ name, instance: other, peer })
+      })
+      mounted.on('member-gone', ({ member }) => {
+        if (membership.liveness.hasExited(instanceIn(member.meta) ?? 0)) context.run(() => layer.onRefused(member.peer))
+      })
       // Only a layer without a protocol learns why a stream of the membership layer has failed.
       const onEvent = (event: RuntimeEvent): void => {
-        if (event.type === 'undeliverable' && event.refused) layer.onRefused(event.to)
+        if (event.type === 'undeliverable' && event.refused && membership.isSameHost(membership.self, event.to))
+          layer.onRefused(event.to)
       }
       context.mountLocal(() => ({ start() {}, onMessage() {}, onTimer() {}, onEvent }))
       context.onEvent((event) => {

@@ -148,8 +148,7 @@ export class Invalidations implements Layer<InvalidationMessage> {
   }
 
   /**
-   * Called when a failed member refuses a connection. The refusal shows that the member's process has stopped, so this
-   * node tells all members.
+   * Called when this node has proof that a failed member's process has stopped. It tells all members.
    */
   onRefused(peer: PeerId): void {
     for (const member of this.#failed) {
