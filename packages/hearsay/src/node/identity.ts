@@ -55,8 +55,8 @@ export interface StrictOptions {
   /** The public keys of members that need no certificate, keyed by member name. Default: none. */
   readonly allow?: Readonly<Record<string, string>> | undefined
   /**
-   * The file in which the node keeps the revocations that it has received. By default, revocations are kept only in
-   * memory.
+   * The file in which the node keeps the revocations that it has received. Default: a file in `dataDir`. Without
+   * either, revocations are kept only in memory.
    */
   readonly revocations?: string | undefined
 }

@@ -53,6 +53,16 @@ describe('a revocation', () => {
     expect(unconfirmed).toMatchObject([{ kind: 'revocations', reason: 'no-peer', isOnDisk: false }])
   })
 
+  it('survives a restart of all members in the data directory', async () => {
+    const net = virtualNetwork({ strict: true })
+    const a = await net.createNode({ name: 'a', dataDir: '/data' })
+    await net.createNode({ name: 'm', join: 'a' })
+    await net.advance(3000)
+    await net.settle(a.revoke('m', { operatorKey: net.operator.privateKey }))
+    net.crash(a)
+    expect((await net.restart(a)).revocations()).toHaveLength(1)
+  })
+
   it('is reported by leave() if it cannot reach another member', async () => {
     const { net, a, b, signed } = await start()
     net.drop('tcp')

@@ -60,7 +60,8 @@ export class Revocations {
     this.#context = context
     this.#trust = trust
     this.#spreader = spreader
-    this.#path = context.settings.strict?.revocations
+    const { strict, dataDir } = context.settings
+    this.#path = strict?.revocations ?? (dataDir === undefined ? undefined : `${dataDir}/.revocations`)
     this.#queries = context.use(queryEngine())
     this.#queries.handle(NOTICE, (payload) => void this.receive(payload))
     context.diagnose(() => (trust.isRevoked(trust.publicKey) ? [REVOKED] : []))
@@ -216,7 +217,8 @@ export class Revocations {
   async #write(): Promise<void> {
     const texts = this.list().map(({ text }) => text)
     if (texts.length === this.#savedCount) return
-    const message = 'revocations last only as long as one member keeps running: set strict.revocations to a file'
+    const message =
+      'revocations last only as long as one member keeps running: set dataDir, or set strict.revocations to a file'
     if (this.#path === undefined) this.#context.warn({ code: 'ERR_BAD_OPTION', message })
     else await writeSecretJson(fileWriter(this.#context), this.#path, texts)
     this.#savedCount = texts.length
