@@ -26,7 +26,7 @@ it('prints no TLS key of a node, an agent, a client of etcd or the application',
   expect(await finder.reachable({ server })).not.toEqual([])
 
   const contexts: PluginContext[] = []
-  const spy: Plugin = { name: 'spy', setup: (context) => ({ contexts: contexts.push(context) }) }
+  const spy: Plugin = { name: 'spy', setup: (own) => ({ contexts: contexts.push(own) }) }
   await using agent = await createAgent({
     name: 'agent',
     bind: '127.0.0.1:0',
@@ -47,7 +47,7 @@ it('prints no TLS key of a node, an agent, a client of etcd or the application',
   await node.ready()
   const etcd = etcdStore({ endpoints: [`https://127.0.0.1:${Reflect.get(server.address() as object, 'port')}`], tls })
   onTestFinished(() => etcd.close())
-  const error = await etcd.read({ prefix: '' }, { timeoutMs: 1000 }).catch((error: unknown) => error)
+  const error = await etcd.read({ prefix: '' }, { timeoutMs: 1000 }).catch((cause: unknown) => cause)
   const objects = { agent, node, contexts, etcd, error, map: node.shardedMap('m'), ring: node.ring('r') }
   expect([await finder.reachable(objects), finder.printed(objects)]).toEqual([[], []])
 })

@@ -284,6 +284,23 @@ describe('a node with every plugin', () => {
   })
 })
 
+it('prints no key of a rotation without strict mode, in which queries carry the keys', async () => {
+  const net = virtualNetwork()
+  const seen: unknown[] = []
+  const log = (...line: unknown[]): number => seen.push(line)
+  const spy: Plugin = { name: 'spy', setup: (context) => (context.onEvent(log), { context }) }
+  const logger = { debug: log, info: log, warn: log, error: log }
+  const nodes = await net.createCluster(3, { key: KEY, logger, plugins: [spy] })
+  const { keys } = nodes[0] as (typeof nodes)[number]
+  const rotate = async (): Promise<void> => {
+    seen.push(await errorOf(() => keys.use(NEXT_KEY)), await errorOf(() => keys.remove(KEY)))
+    for await (const step of keys.rotate({ key: NEXT_KEY })) seen.push(step, await keys.list())
+  }
+  await net.settle(rotate())
+  expect(seen).toContainEqual(expect.objectContaining({ phase: 'removed' }))
+  await expectNoSecrets({ seen, nodes })
+})
+
 it('prints no secret of etcd', async () => {
   const { url, credentials } = await refusingServer()
   const store = hearsay.etcdStore({ endpoints: [url], user: 'app', password: PASSWORD })
@@ -364,10 +381,10 @@ describe('an error', () => {
   const pem = `-----BEGIN PRIVATE KEY-----\n${KEY}\n-----END PRIVATE KEY-----\n`
   const url = `postgres://app:${PASSWORD}@127.0.0.1/db`
   const node = (options: object) => () =>
-    hearsay.createNode({ bind: '127.0.0.1:0', ...options }).then((node) => node.close())
+    hearsay.createNode({ bind: '127.0.0.1:0', ...options }).then((started) => started.close())
   const agent = (options: object) => () =>
     createAgent({ bind: '127.0.0.1:0', http: false, rpc: false, dns: false, tokenDir: folder, ...options }).then(
-      (agent) => agent.close(),
+      (started) => started.close(),
     )
   const load = (name: string, text: string) => async () =>
     agentOptions((await LiveConfig.load({ flags: {}, environment: {}, file: fileWith(name, text) })).settings)

@@ -18,9 +18,10 @@ export function parseAddress(text: string, defaultPort?: number): HostPort {
   const { host, portText } = splitPort(text.slice(slash + 1))
   const port = portText === undefined ? defaultPort : parsePort(portText)
   if (host === '' || port === undefined || !/^[\p{L}\p{N}._:%-]+$/u.test(host)) {
+    const shown = text.includes('@') ? `…${text.slice(text.lastIndexOf('@'))}` : text // a URL may have a password
     throw new HearsayError(
       'ERR_BAD_ADDRESS',
-      `invalid address "${text.replace(/(?<=^|\/\/)[^/]*:.*@/s, '***@')}": expected HOST:PORT, for example 127.0.0.1:7946`,
+      `invalid address "${shown}": expected HOST:PORT, for example 127.0.0.1:7946`,
     )
   }
   return node === undefined ? { host, port } : { host, port, node }

@@ -656,7 +656,7 @@ const API: readonly (readonly [string, object, Readonly<Record<string, readonly 
 
 /** Methods that have no parameters, are not public, or belong to topics. */
 const OTHER_METHODS = new Set(
-  `constructor close flush members stats protocols findings bootstrap aggregates stores seeds values keys entries scores silences
+  `constructor toJSON close flush members stats protocols findings bootstrap aggregates stores seeds values keys entries scores silences
   notifications state notify fail emit validate deliver onRemoteDelta onReplicaGone onClose unconfirmed knownReplicas
   release readyCheck onListener wrapListener closedError untilServing
   peek change count encode waitAtMost sleep warn now assertReachable onStopped conclude assertComplete
