@@ -55,7 +55,7 @@ export async function generateKeyv(run: MapRun, { Keyv: Host, RedisStore, settin
       const calls: Record<string, Call> = {
         set,
         setMany: hasBatches
-          ? (keyv) => keyv.setMany(keys.map((one) => ({ key: one, value, ttl: ttl as number }))).then(() => {})
+          ? async (keyv) => void (await keyv.setMany(keys.map((one) => ({ key: one, value, ttl: ttl as number }))))
           : set,
         get: (keyv) => keyv.get(key),
         getMany: (keyv) => keyv.get(keys),

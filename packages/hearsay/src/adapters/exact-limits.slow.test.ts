@@ -14,7 +14,7 @@ import { RateLimiterHearsay } from './rate-limiter-flexible/index.ts'
 
 const CLIENTS = KEYS.slice(0, 20)
 
-describe.each(Object.entries(LIMITERS))('%s', (_, open) => {
+describe.each(Object.entries(LIMITERS))('%s', (_name, open) => {
   // regression: busy-worker-loosens-the-login-limit
   it.each(['is busy', 'has lost power'])('gives each request its own count while a worker %s', async (fault) => {
     const { net, members } = await start(4)
