@@ -3,7 +3,7 @@ import type { TraceContext } from '../../core/trace-context.ts'
 import { type Codec, decodeValue, encodeValue } from '../../plugin-api/codec.ts'
 import { HANDLERS, writerFor } from '../ring/index.ts'
 import { AnnouncedWrites } from './announced-writes.ts'
-import { applyCount, type Count, encodeSum, encodeTotal, RecentCounts } from './count.ts'
+import { applyCount, type Count, encodeSum, encodeTotal, prefixOf, RecentCounts } from './count.ts'
 import { CountEviction } from './count-eviction.ts'
 import type { Holder } from './holder.ts'
 import { checkRoom, crowdedKeys } from './memory.ts'
@@ -252,7 +252,10 @@ export class MapService {
         if (writer.length + outcome.response.length > MAX_RESULT_BYTES - 8) break
         if ('entry' in outcome) {
           if (!isLazyBatch) this.#assertStorable(shard)
-          const refusal = type === OPERATIONS.count ? undefined : checkRoom(this.#holder, shard, key, outcome.entry)
+          const refusal =
+            outcome.entry?.use === USES.count || (type === OPERATIONS.count && outcome.entry?.isTombstone !== false)
+              ? undefined
+              : checkRoom(this.#holder, shard, key, outcome.entry)
           if (refusal?.code === 'ERR_STORE_FULL')
             this.#holder.problems.onFull('is full, and refuses writes that need more memory')
           if (refusal !== undefined) throw refusal
@@ -478,6 +481,9 @@ export class MapService {
     const leftMs = time > lateAt ? (deadline - time) / 1000 : Infinity
     const isReplacement = !isLazy(operation)
     const before = this.#countOf(stored, now)
+    // A limiter without a prefix has a window, so a number that never expires is the application's.
+    if (before?.expiresAt === Infinity && operation.ttlMs < Infinity && prefixOf(key) === '')
+      throw badOption(`a rate limiter's key is a key of your own in ${this.subject}: give the limiter a prefix`)
     const replacedAt = this.#replacements.get(key, now)?.time ?? -Infinity
     if (!(leftMs > 0) || (time > lateAt && lateAt <= replacedAt))
       return { response: encodeTotal(false, time, before, now) }
@@ -490,7 +496,7 @@ export class MapService {
     const response = encodeTotal(true, time, operation.condition === COUNTS.reset ? before : after, now)
     if (after === before) return { response }
     if (after === undefined) return { response, entry: this.#holder.tombstones.create(dot) }
-    return { response, entry: this.#entryOf(after, dot, USES.count) }
+    return { response, entry: this.#entryOf(after, dot, after.expiresAt < Infinity ? USES.count : USES.kept) }
   }
 
   #countOf(entry: Entry | undefined, now: number): Count | undefined {

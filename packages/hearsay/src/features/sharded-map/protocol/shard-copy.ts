@@ -38,7 +38,7 @@ const MAX_RECEIVED = { entries: 131_072, writers: 1024, results: 16_384 } as con
  */
 export const USES = { kept: 0, unused: 1, used: 2, count: 3 } as const
 /** Layout 2 on disk has no class for counts. A count is written as an `unused` entry with this idle time, 139 years. */
-const COUNT_IDLE_MS = 2 ** 42 - 1
+const COUNT_IDLE_MS = 0x3ff_ffff_ffff
 
 /**
  * The current time, and the highest version and view number that decoding accepts. These limits rise over time. With
@@ -327,7 +327,7 @@ export class ShardCopy implements Stamp {
     }
     for (let left = from.integer('the number of entries', 0, MAX_RECEIVED.entries); left > 0; left--) {
       const dot = readDot(from, clock)
-      copy.#set(readKey(from), readValue(from, dot, clock.now))
+      copy.#set(...readEntry(from, dot, clock.now))
     }
     for (let left = from.integer('the number of results', 0, MAX_RECEIVED.results); left > 0; left--)
       (copy.results ??= []).push(readResult(from))
@@ -455,7 +455,7 @@ export function readChange(from: ByteReader, clock: Clock): Change {
   const dot = readStamp(from, clock)
   const entries: [string, Entry | undefined][] = []
   for (let left = from.integer('the number of entries', 0, MAX_RECEIVED.entries); left > 0; left--)
-    entries.push([readKey(from), readValue(from, dot, clock.now)])
+    entries.push(readEntry(from, dot, clock.now))
   const result = from.integer('a flag', 0, 1) === 1 ? readResult(from) : undefined
   return { view: dot.view, writer: dot.writer, version: dot.version, entries, result }
 }
@@ -479,6 +479,14 @@ function writeValue(into: ByteWriter, entry: Entry | undefined, now: number): vo
   if (entry.use === USES.count) into.integer(COUNT_IDLE_MS)
   else if (entry.isEvictable) into.integer(Math.max(0, Math.floor(now - entry.usedAt)))
   entry.writeValue(into)
+}
+
+function readEntry(from: ByteReader, dot: Dot, now: number): [string, Entry | undefined] {
+  const key = readKey(from)
+  const entry = readValue(from, dot, now)
+  // Version 0.6.0 stored every Keyv entry as evictable by default. One without a TTL must stay.
+  if (entry?.isEvictable === true && entry.expiresAt === Infinity && key.includes('::')) entry.use = USES.kept
+  return [key, entry]
 }
 
 function readValue(from: ByteReader, dot: Dot, now: number): Entry | undefined {
