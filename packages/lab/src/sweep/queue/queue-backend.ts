@@ -107,7 +107,8 @@ export class QueueBackend implements Backend {
 
   /** Returns the number of connected workers, or `undefined` if Redis does not report it. */
   countWorkers(): Promise<number | undefined> {
-    return Promise.race([this.#queue.getWorkersCount(), this.#redis.lost]).catch(() => undefined)
+    const count = this.#queue.getWorkers().then(({ length }) => length) // bullmq 5.0 lacks getWorkersCount()
+    return Promise.race([count, this.#redis.lost]).catch(() => undefined)
   }
 
   async close(): Promise<void> {
