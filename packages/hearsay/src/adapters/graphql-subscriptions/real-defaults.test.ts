@@ -25,6 +25,7 @@ async function send(payload: unknown): Promise<unknown> {
 }
 
 describe('with default options, a subscription', () => {
+  // regression: one-crash-ends-graphql-subscriptions-on-healthy-servers
   it.each([0, 1])('outlives a crashed server that has published %i events', async (count) => {
     const { net, a, remote, local } = await start()
     const gaps: string[] = []
@@ -69,6 +70,7 @@ describe('with default options, a subscription', () => {
 })
 
 describe('with default options, publish()', () => {
+  // regression: publishing-an-entity-stops-the-graphql-server
   it('takes an entity with a getter, an id with toJSON(), and a reference back to itself', async () => {
     class Key {
       toJSON(): string {

@@ -37,6 +37,7 @@ async function startReceiver() {
   return { meterProvider, flush: () => meterProvider.forceFlush().then(() => gauges) }
 }
 
+// regression: resolved-finding-stops-all-opentelemetry-metrics
 it('exports only numbers after a finding has ended and after the node has closed, and raises no false alarm', async () => {
   const { meterProvider, flush } = await startReceiver()
   const net = virtualNetwork()
