@@ -173,6 +173,7 @@ export const EXEMPT: Readonly<Record<'unread' | 'notSent' | 'afterNameConflict',
   ],
   /** Only applications and visitors send these, or they are not requests. The check fails if an agent sends one. */
   notSent: [
+    'hearsay.strong-store.lost-locks', // only the server of the embedded store, which is the hostile peer here
     ...'request nested borrow handoff claim delete served'.split(' ').map((name) => `hearsay.ring.${name}`),
     'hearsay.map.scan',
     'hearsay.node.describe',

@@ -54,6 +54,20 @@ function txn(...steps: [verb: string, key: string, more?: object][]): object[] {
   return steps.map(([Verb, Key, more]) => ({ KV: { Verb, Key, ...more } }))
 }
 
+it('grants no lock after a restart has lost the locks, but serves keys and the catalog', async () => {
+  const b = await KvAgent.start('b', STRONG)
+  const a = await KvAgent.start('a', STRONG, b)
+  expect(await b.text(`PUT kv/lock?acquire=${await b.session()}`)).toBe('true')
+  await a.agent.leave()
+  const next = await KvAgent.start('a', STRONG, b)
+  expect(await next.call(`PUT kv/lock?acquire=${await next.session()}`)).toMatchObject({
+    status: 503,
+    text: expect.stringContaining('a restart has lost its locks'),
+  })
+  expect(await next.text('PUT kv/key', 'value')).toBe('true')
+  expect((await next.call('PUT agent/service/register', { Name: 'web' })).status).toBe(200)
+}, 30_000)
+
 describe('check-and-set', () => {
   it('loses no update when two agents increment a counter', async () => {
     const [a, b] = await startPair()

@@ -30,6 +30,7 @@ import { RemoteError, type RpcApi, rpc } from '../rpc/index.ts'
 import type { StrongRange, StrongStore, StrongTransaction } from './api.ts'
 import { type ChangeBatch, type StrongBackend, StrongClient } from './client.ts'
 import { POLL_MS, StrongEngine } from './engine.ts'
+import { type LockNotice, LostLocks, takesLock, witnessLocks } from './lost-locks.ts'
 import { checkLeaseId, checkRange, checkRevision, checkTransaction, LEASE_TTL } from './validate.ts'
 
 const METHOD = 'hearsay.strong-store'
@@ -45,7 +46,7 @@ export interface EmbeddedStoreOptions {
   readonly server: string
   /**
    * The folder in which the `server` node saves the data. Default: a folder in that node's `dataDir`. Without either,
-   * a restart of that node loses all keys and leases.
+   * a restart of that node loses all keys and leases, and it grants no lock until the lost ones have expired.
    */
   readonly path?: string | undefined
   /** The maximum size of the data. All data is kept in memory. Default: 256 MiB. */
@@ -68,7 +69,8 @@ type Request =
 /**
  * The server's response: a result, or an error if the server refused the request. A refused request was not applied.
  */
-type Response = { readonly result: unknown } | { readonly code: HearsayErrorCode; readonly message: string }
+type Response = Partial<LockNotice> &
+  ({ readonly result: unknown } | { readonly code: HearsayErrorCode; readonly message: string })
 
 const MAX_REQUEST = { values: 8192, objects: 8192, names: 64 }
 /** The limits for decoding a response. Each entry counts as six values, of which two are objects. */
@@ -130,6 +132,7 @@ function serve(context: Context, requests: RpcApi, folder: string | undefined, m
   let storage: ClosableStorage | undefined
   let engine: StrongEngine | undefined
   const disk = context.use(diskMonitor())
+  const locks = new LostLocks(context, requests)
   const onFailure = (error: Error): void => {
     const message = `the embedded store cannot write to its disk, and refuses calls until it can: ${error.message}`
     const resume = engine?.suspend(message)
@@ -146,11 +149,11 @@ function serve(context: Context, requests: RpcApi, folder: string | undefined, m
     const started = (engine = new StrongEngine(host, storage, maxBytes))
     requests.handle(METHOD, async (payload, call) => {
       try {
-        const result = await execute(started, node.address, decodeBounded(payload, MAX_REQUEST) as Request, call)
-        return encodeStructured({ result } satisfies Response)
+        const result = await execute(started, locks, node.address, decodeBounded(payload, MAX_REQUEST) as Request, call)
+        return encodeStructured({ result, ...locks.notice } satisfies Response)
       } catch (error) {
         if (!(error instanceof HearsayError)) throw error
-        return encodeStructured({ code: error.code, message: error.message } satisfies Response)
+        return encodeStructured({ code: error.code, message: error.message, ...locks.notice } satisfies Response)
       }
     })
   }
@@ -168,10 +171,18 @@ function serve(context: Context, requests: RpcApi, folder: string | undefined, m
 }
 
 /** Validates and runs a request. The request comes from the network, so the sender's validation cannot be trusted. */
-function execute(engine: StrongEngine, address: string, request: Request, call: { signal: AbortSignal }): unknown {
+async function execute(
+  engine: StrongEngine,
+  locks: LostLocks,
+  address: string,
+  request: Request,
+  call: { signal: AbortSignal },
+): Promise<unknown> {
   switch (request[0]) {
     case 'transact':
       checkTransaction(request[1])
+      if (engine.isNew && takesLock(request[1])) await locks.assertExpired()
+      locks.record(request[1], (lease) => engine.ttlOf(lease))
       return engine.transact(request[1])
     case 'grant':
       checkValue('ttlMs', request[1], LEASE_TTL)
@@ -192,6 +203,7 @@ function execute(engine: StrongEngine, address: string, request: Request, call: 
 }
 
 function connect(requests: RpcApi, server: string): StrongBackend {
+  const witness = witnessLocks(requests)
   const call = async <T>(message: Request, signal: AbortSignal, timeoutMs = NO_TIMEOUT_MS): Promise<T> => {
     const payload = await requests
       .request(server, METHOD, encodeStructured(message), { signal, timeoutMs })
@@ -206,6 +218,7 @@ function connect(requests: RpcApi, server: string): StrongBackend {
         throw new HearsayError(mayHaveRun ? 'ERR_OUTCOME_UNKNOWN' : 'ERR_UNAVAILABLE', failure, { cause })
       })
     const response = readResponse(server, message, payload)
+    if ('result' in response || response.instance !== undefined) witness(response)
     if ('code' in response) throw new HearsayError(response.code, response.message)
     return response.result as T
   }

@@ -47,6 +47,8 @@ interface Lease extends StrongLease {
  * applied writes are durable, so clients never see a write that a crash could undo.
  */
 export class StrongEngine {
+  /** Whether the engine has started without the data of an earlier run. */
+  readonly isNew: boolean
   readonly #host: Host
   readonly #storage: RecordStorage | undefined
   readonly #maxBytes: number
@@ -80,6 +82,7 @@ export class StrongEngine {
       else if (key.startsWith(LEASE)) this.#startLease(value as StrongLease)
       else entries.push(value as StrongEntry)
     }
+    this.isNew = saved === undefined
     this.#keys = new KeySpace(entries)
     for (const { key, lease = '' } of entries) this.#leases.get(lease)?.keys.add(key)
     const base = (saved ?? 0) < INDEX_LIMIT ? 0 : UPGRADED_REVISION_BASE
@@ -116,6 +119,11 @@ export class StrongEngine {
     this.#startLease({ id, ttlMs })
     this.#commit([], [LEASE + id, encodeRecord({ id, ttlMs })])
     return this.#whenDurable({ id, ttlMs })
+  }
+
+  /** Returns a lease's time to live in milliseconds, or 0 if the lease has ended. */
+  ttlOf(id: string): number {
+    return this.#leases.get(id)?.ttlMs ?? 0
   }
 
   async renewLease(id: string): Promise<boolean> {
