@@ -7,7 +7,8 @@ import { NODE_FILES } from 'hearsay-common/node'
 import { MAX_ENTRY_BYTES, MAX_STATE_BYTES } from './features/catalog/protocol/protocol.ts'
 import { MAX_REPORTED, OPINION, REPORT, SURVEY, VIEW } from './features/diagnostics/responders.ts'
 import { GROUPS } from './features/diagnostics/view-digest.ts'
-import { readKeyHistory, readKeyringFile, writeKeyringFile } from './features/keys/keyring-file.ts'
+import { findDefaultKeyring, saveConfiguration } from './features/keys/default-keyring.ts'
+import { readKeyringFile } from './features/keys/keyring-file.ts'
 import { PARTITION_DEFAULTS } from './features/partition/protocol/options.ts'
 import { REPUTATION_DEFAULTS } from './features/reputation/protocol/options.ts'
 import { SHARD_COUNT } from './core/placement.ts'
@@ -29,6 +30,7 @@ import type { AnyPlugin } from './node/plugin.ts'
 import { DIALECTS } from './node/settings.ts'
 import { checkIdentity } from './platform/identity.ts'
 import { checkNodeOptions, type NodeOptions, TRANSPORTS } from './platform/options.ts'
+import { parseKey } from './transport/keyring.ts'
 import { STORM_DEFAULTS } from './transport/storm-api.ts'
 
 export { type Metric, nodeMetrics } from './adapters/metrics/node-metrics.ts'
@@ -54,7 +56,6 @@ export { lookUpHost, nameServerFindings, socketLookup } from './platform/discove
 export { type IdentityContents, inspectIdentity } from './platform/identity.ts'
 export { checkFolder } from './platform/storage/check-folder.ts'
 export { type DiskMonitor, diskMonitor } from './plugin-api/disk-monitor.ts'
-export { parseKey } from './transport/keyring.ts'
 
 /** The default settings of each feature. The defaults of the SWIM membership protocol are in `PROFILES`. */
 export const DEFAULTS: {
@@ -156,25 +157,33 @@ export function checkConfiguration(
 /**
  * Reads a node's keyring file, which uses Serf's format.
  *
- * @returns Two arrays. `keys` holds the keys, starting with the primary key. `retired` holds the hexadecimal SHA-256
- *   hashes of the retired keys. Both are empty if the file does not exist.
+ * @returns The keys, starting with the primary key. `keys` is empty if the file does not exist.
  * @throws {HearsayError} `ERR_BAD_KEY` or `ERR_FILE`.
  * @example
  * const { keys } = readKeyring('keyring.json')
  */
-export function readKeyring(path: string): { keys: readonly Uint8Array[]; retired: readonly string[] } {
-  return { keys: readKeyringFile(NODE_FILES, path) ?? [], retired: readKeyHistory(NODE_FILES, path).retired }
+export function readKeyring(path: string): { keys: readonly Uint8Array[] } {
+  return { keys: readKeyringFile(NODE_FILES, path) ?? [] }
 }
 
 /**
- * Atomically replaces the keys in the keyring file of a node that is not running.
+ * Reconciles the configured keys with the keyring in a data directory. Only `save()` writes.
  *
- * @throws {HearsayError} `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE` or `ERR_FILE`.
+ * @returns The keys to start with, their file, and a warning if the latest saved keys are not used. `undefined`
+ *   without a directory or a key.
+ * @throws {HearsayError} `ERR_BAD_KEY` or `ERR_FILE`.
  * @example
- * await writeKeyring('keyring.json', [key])
+ * await findKeyring('data', '.keyring', key)?.save()
  */
-export function writeKeyring(path: string, keys: readonly Uint8Array[]): Promise<void> {
-  return writeKeyringFile({ files: NODE_FILES, port: 0 }, path, keys)
+export function findKeyring(
+  dataDir: string | undefined,
+  name: string,
+  key: NodeOptions['key'],
+): { path: string; keys: readonly Uint8Array[]; warning: string | undefined; save(): Promise<void> } | undefined {
+  const configured = [key ?? []].flat().map((each) => parseKey(each))
+  if (dataDir === undefined || configured.length === 0) return undefined
+  const found = findDefaultKeyring(NODE_FILES, NODE_FILES.resolve(dataDir), name, configured)
+  return { ...found, save: () => saveConfiguration({ files: NODE_FILES, port: 0 }, found) }
 }
 
 /**

@@ -1,15 +1,14 @@
-import { mkdtemp, rm } from 'node:fs/promises'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createNode } from 'hearsay'
-import { writeKeyring } from 'hearsay/unstable/admin'
+import { findKeyring } from 'hearsay/unstable/admin'
 import { catalog, shardedMap, store } from 'hearsay/plugins'
 import { afterAll, afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { TestProcess } from '../../../../test/support/child-process.ts'
 import { HEARSAY } from '../../../../test/support/project.ts'
 import { runCli } from '../../../../test/support/run-cli.ts'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
-import { keyringPath } from '../default-keyring.ts'
 import { createAgent } from '../index.ts'
 
 const KEY = Buffer.alloc(32, 7).toString('base64')
@@ -97,7 +96,10 @@ it('finds a store that the list has no room for', async () => {
 
 it("uses the rotated key in an agent's data directory, and refuses a name that is in use", async () => {
   const dataDir = await mkdtemp(join(tmpdir(), 'hearsay-'))
-  await writeKeyring(keyringPath(dataDir, '.keyring', KEY), [Buffer.alloc(32, 8)])
+  await writeFile(
+    findKeyring(dataDir, '.keyring', KEY)?.path ?? '',
+    JSON.stringify([Buffer.alloc(32, 8).toString('base64')]),
+  )
   const agent = await createAgent({ bind: '127.0.0.1:0', http: false, key: KEY, dataDir })
   vi.stubEnv('HEARSAY_DATA_DIR', dataDir)
   expect((await runCli(['members', '--join', agent.node.address])).code).toBe(0)

@@ -2,8 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { HearsayError, type HearsayNode, type NodeOptions, PROFILES } from 'hearsay'
 import { escapeForTerminal, formatHostPort, isVisitor, parseAddress, VISITOR_PREFIX } from 'hearsay-common'
 import { readNodeSettings } from 'hearsay-common/settings'
-import { CHOICES, DEFAULTS, readKeyring } from 'hearsay/unstable/admin'
-import { keyringPath } from '../default-keyring.ts'
+import { CHOICES, DEFAULTS, findKeyring, readKeyring } from 'hearsay/unstable/admin'
 import { type Agent, type AgentOptions, ConfigError, createAgent, loadConfig } from '../index.ts'
 import { bindHostFor, DEFAULT_GOSSIP_PORT } from './bind-host.ts'
 import { CliError, EXIT } from './exit-codes.ts'
@@ -102,7 +101,7 @@ async function visitorOptions(flags: VisitFlags, isLocal: boolean): Promise<Agen
   for (const name of [...PRIVATE_SETTINGS, ...('keyFile' in flags ? ['key', 'keyring'] : [])]) settings.delete(name)
   const all = readNodeSettings(settings, { ...DEFAULTS, ...CHOICES, profiles: PROFILES }) as NodeOptions
   const dataDir = settings.get('dataDir')?.value as string | undefined
-  const { name, keyring = dataDir && keyringPath(dataDir, '.keyring', all.key), ...options } = all
+  const { name, keyring, ...options } = all
   if (options.strict !== undefined && !isVisitor(name))
     throw new CliError(
       EXIT.usage,
@@ -113,7 +112,8 @@ async function visitorOptions(flags: VisitFlags, isLocal: boolean): Promise<Agen
     const address = options[setting] // the application has the port of a variable
     return address === undefined || setting in flags ? address : formatHostPort(parseAddress(address, 0).host, 0)
   }
-  const rotatedKeys = keyring === undefined ? [] : readKeyring(keyring).keys
+  const rotatedKeys =
+    (keyring === undefined ? findKeyring(dataDir, '.keyring', all.key) : readKeyring(keyring))?.keys ?? []
   return {
     ...options,
     join: seeds,

@@ -21,7 +21,8 @@ export interface KeysOptions {
   /**
    * The path of a file that persists the keys across restarts. It has the format of Serf's `-keyring-file`: a JSON
    * array, primary key first. The file is rewritten when the keys change. If the file is missing, it is created from
-   * the `key` option. Once the file exists, `key` is ignored.
+   * the `key` option. Once the file exists, `key` is ignored. Default: a file in `dataDir`, which the first
+   * change of the keys creates. That file gives way to a `key` that it has never held.
    */
   readonly keyring?: string | undefined
 }

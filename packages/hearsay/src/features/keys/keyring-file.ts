@@ -76,6 +76,8 @@ export interface KeyHistory {
   readonly retired: readonly string[]
   /** The key that was installed last. */
   readonly installed?: string | undefined
+  /** In a data directory, the id of the keys that were configured last. Default: the id in the file's name. */
+  readonly configured?: string | undefined
   /** The saved value of `NodeKeys.usage`. `key` is the fingerprint of the key that was measured. */
   readonly usage?: { readonly key: string; readonly ratio: number }
 }

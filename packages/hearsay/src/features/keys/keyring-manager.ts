@@ -3,6 +3,7 @@ import type { PluginContext } from '../../node/plugin.ts'
 import { diskMonitor } from '../../plugin-api/disk-monitor.ts'
 import { type FileWriter, fileWriter, writeSecretJson } from '../../plugin-api/json-file.ts'
 import { hasKey, type Keyring } from '../../transport/keyring.ts'
+import { type DefaultKeyring, findDefaultKeyring, saveConfiguration } from './default-keyring.ts'
 import type { KeyringEdit } from './keyring-edits.ts'
 import { hashKey, type KeyHistory, readKeyHistory, readKeyringFile, writeKeyringFile } from './keyring-file.ts'
 
@@ -10,7 +11,8 @@ import { hashKey, type KeyHistory, readKeyHistory, readKeyringFile, writeKeyring
 const MAX_RETIRED = 4096
 
 /**
- * Loads a node's keyring from its file. If the file does not exist, it is created when the node starts.
+ * Loads a node's keyring from its file. If the file does not exist, it is created when the node starts. Without
+ * `path`, a node with a data directory keeps the file there.
  * @returns `undefined` if encryption is disabled.
  * @throws {HearsayError} `ERR_NO_SUCH_FILE` if neither the file nor the `key` option provides keys;
  *   `ERR_BAD_KEY`; `ERR_FILE`.
@@ -18,6 +20,8 @@ const MAX_RETIRED = 4096
 export function loadKeyring(context: PluginContext, path: string | undefined): KeyringManager | undefined {
   const { keyring, host } = context
   const writer = fileWriter(context)
+  const { dataDir } = context.settings
+  if (path === undefined && keyring !== undefined && dataDir !== undefined) return loadShared(context, keyring, dataDir)
   if (path === undefined) return keyring && new KeyringManager(keyring, writer, undefined)
   if (keyring === undefined) {
     throw badOption(`the node is not encrypted: pass ${path} as its "keyring" option`)
@@ -41,6 +45,29 @@ export function loadKeyring(context: PluginContext, path: string | undefined): K
   return manager
 }
 
+/**
+ * Loads the keyring that the workers of a data directory share. Its file is created by the first change of the keys, so
+ * that a starting worker cannot overwrite a rotation with the configured key.
+ */
+function loadShared(context: PluginContext, keyring: Keyring, dataDir: string): KeyringManager {
+  const { host, node, settings } = context
+  const found = findDefaultKeyring(host.files, host.files.resolve(dataDir), '.keyring', keyring.keys)
+  const isReplaced = settings.isKeyPrivate !== true && !keyring.keys.every((key) => hasKey(found.keys, key))
+  const outdated = `a rotation has replaced "key", so the node uses the keys in ${found.path}: update the configured key`
+  // The instance identifies this writer in place of its port, because two containers can have the same port.
+  const writer = { ...fileWriter(context), port: Number.parseInt(node.instance, 16) }
+  const manager = new KeyringManager(keyring, writer, found.path, true)
+  const disk = context.use(diskMonitor())
+  if (!isSame(found.keys, keyring.keys)) keyring.replace(found.keys, 0)
+  context.hook('start', () => {
+    for (const message of [found.warning, isReplaced ? outdated : undefined])
+      if (message !== undefined) context.warn({ code: 'ERR_BAD_KEY', message })
+    if (found.newConfiguration === undefined) return undefined
+    return disk.attempt('the keyring', found.path, () => manager.saveConfiguration(found))
+  })
+  return manager
+}
+
 /** Applies changes to a node's keyring one at a time, and persists them if the node has a keyring file. */
 export class KeyringManager {
   readonly keyring: Keyring
@@ -48,9 +75,12 @@ export class KeyringManager {
   readonly path: string | undefined
   readonly writer: FileWriter
   history: KeyHistory
+  readonly #isShared: boolean
   #queue: Promise<unknown> = Promise.resolve()
 
-  constructor(keyring: Keyring, writer: FileWriter, path: string | undefined) {
+  /** @param isShared - Whether other processes write the same files. */
+  constructor(keyring: Keyring, writer: FileWriter, path: string | undefined, isShared = false) {
+    this.#isShared = isShared
     this.keyring = keyring
     this.writer = writer
     this.path = path
@@ -63,6 +93,11 @@ export class KeyringManager {
    */
   save(): Promise<void> {
     return this.#enqueue(() => this.#write(this.keyring.keys))
+  }
+
+  /** Records that the configured keys have changed. It throws like {@link save}. */
+  saveConfiguration(found: DefaultKeyring): Promise<void> {
+    return this.#enqueue(() => saveConfiguration(this.writer, { ...found, keys: this.keyring.keys }))
   }
 
   /**
@@ -112,7 +147,11 @@ export class KeyringManager {
 
   async #writeHistory(changes: Partial<KeyHistory>): Promise<void> {
     const history = { ...this.history, ...changes }
-    if (this.path !== undefined) await writeSecretJson(this.writer, `${this.path}.history`, history)
+    if (this.path !== undefined) {
+      const others = this.#isShared ? readKeyHistory(this.writer.files, this.path) : history
+      const retired = [...new Set([...others.retired, ...history.retired])].slice(-MAX_RETIRED)
+      await writeSecretJson(this.writer, `${this.path}.history`, { ...history, ...others, ...changes, retired })
+    }
     this.history = history
   }
 
