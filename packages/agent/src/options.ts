@@ -181,7 +181,7 @@ export function toNodeOptions(
     rpc: _rpc,
     rpcAuthKey: _rpcAuthKey,
     metricsCompat: _metricsCompat,
-    dataDir: _dataDir,
+    dataDir,
     stores: _stores,
     strongStore: _strongStore,
     leaveTimeoutMs: _leaveTimeoutMs,
@@ -206,7 +206,7 @@ export function toNodeOptions(
   const plugins = [
     ...data,
     ...discovery,
-    ...(dialect === 'alertmanager' ? [alertmanager()] : []),
+    ...(dialect === 'alertmanager' ? [alertmanager({ path: dataDir && `${dataDir}/.alertmanager` })] : []),
     ...more,
     ...kubernetesPlugins(kubernetes),
     ...ownPlugins,

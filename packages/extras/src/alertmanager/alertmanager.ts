@@ -2,11 +2,12 @@ import { isUint8Array } from 'hearsay-common'
 import { HearsayError } from 'hearsay/core'
 import { BestEffortDrain, type PluginContext } from 'hearsay/plugin-api'
 import type { AlertNotification, Silence, StateData } from './alertmanager-api.ts'
-import { AlertmanagerState, type StateRejectedEvent } from './protocol/alertmanager-state.ts'
+import { AlertmanagerState, type StateEvent } from './protocol/alertmanager-state.ts'
 import { readNotification } from './protocol/codec/notification.ts'
 import { ALERTMANAGER_PARTS, encodePartData, PART_KEYS } from './protocol/codec/part-format.ts'
 import { readSilence, type SilenceRecord } from './protocol/codec/silence.ts'
 import { toMs } from './protocol/state-entry.ts'
+import { persistState } from './state-file.ts'
 
 /** The size limit for one `share()` call. It is well below the 20 MiB limit of a full state exchange. */
 const MAX_SHARED_BYTES = 4 * 1024 * 1024
@@ -26,9 +27,9 @@ export class Alertmanager {
   readonly #drain: BestEffortDrain
 
   /** @internal Use the `alertmanager()` plugin. */
-  constructor(context: PluginContext) {
+  constructor(context: PluginContext, path: string | undefined) {
     const { host, membership } = context
-    const mounted = context.mountLocal<AlertmanagerState, StateRejectedEvent>(
+    const mounted = context.mountLocal<AlertmanagerState, StateEvent>(
       (env) => new AlertmanagerState(env, membership.swim.layer, ALERTMANAGER_PARTS, () => host.wallClock()),
       { listensTo: [membership.swim] },
     )
@@ -40,6 +41,7 @@ export class Alertmanager {
         peer: membership.addressOf(from),
       })
     })
+    if (path !== undefined) mounted.on('state-changed', persistState(context, mounted.layer, path))
     this.#context = context
     this.#state = mounted.layer
     this.#drain = new BestEffortDrain(context, 'alertmanager', LINGER_ROUNDS * context.settings.swim.gossipIntervalMs)

@@ -1,4 +1,7 @@
-import { afterEach, describe, expect, it } from 'vitest'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, describe, expect, it, onTestFinished } from 'vitest'
 import { runCli } from '../../../../../test/support/run-cli.ts'
 import { silenceData } from '../../../../../test/support/silence-part.ts'
 import { type Agent, createAgent } from '../../index.ts'
@@ -23,6 +26,19 @@ describe('hearsay alertmanager', () => {
       ...['--http', agent?.httpAddress ?? ''],
     ])
     expect(JSON.parse(none)).toEqual({ schema: 1, silences: [] })
+  })
+
+  it('prints the silences in the data directory after a restart', async () => {
+    const dataDir = await mkdtemp(join(tmpdir(), 'hearsay-'))
+    onTestFinished(() => rm(dataDir, { recursive: true }))
+    const options = { name: 'a', bind: '127.0.0.1:0', http: '127.0.0.1:0', dialect: 'alertmanager', dataDir } as const
+    agent = await createAgent(options)
+    agent.node.alertmanager?.share({ key: 'sil', data: silenceData({ id: 'x', updatedAt: 5, comment: 'new disks' }) })
+    await agent.close()
+    agent = await createAgent(options)
+    const { stdout } = await runCli(['alertmanager', 'silences', '--http', agent.httpAddress ?? ''])
+    await agent.close()
+    expect(stdout).toContain('new disks')
   })
 
   it('explains that the alertmanager dialect is required', async () => {

@@ -37,12 +37,20 @@ export interface StateRejectedEvent extends LayerEvent {
   readonly reason: string
 }
 
+/** Emitted when a merge has changed the state. */
+export interface StateChangedEvent extends LayerEvent {
+  readonly type: 'state-changed'
+}
+
+/** The events of {@link AlertmanagerState}. */
+export type StateEvent = StateRejectedEvent | StateChangedEvent
+
 /**
  * The replicated state of an Alertmanager cluster: silences and the notification log. Like an Alertmanager, the node
  * stores the state, gossips updates, and includes it in push-pull exchanges.
  */
 export class AlertmanagerState implements Layer {
-  readonly #env: Env<Message, StateRejectedEvent>
+  readonly #env: Env<Message, StateEvent>
   readonly #membership: Membership
   readonly #format: PartFormat
   readonly #wallMs: () => number
@@ -50,7 +58,7 @@ export class AlertmanagerState implements Layer {
   readonly #opaque = new OpaqueParts()
 
   /** @param wallMs - Returns the wall-clock time in milliseconds since the Unix epoch, used for expiry. */
-  constructor(env: Env<Message, StateRejectedEvent>, membership: Membership, format: PartFormat, wallMs: () => number) {
+  constructor(env: Env<Message, StateEvent>, membership: Membership, format: PartFormat, wallMs: () => number) {
     this.#env = env
     this.#membership = membership
     this.#format = format
@@ -74,10 +82,19 @@ export class AlertmanagerState implements Layer {
     return this.#tables.get(key)?.entries(this.#wallMs()) ?? []
   }
 
+  /** Loads state that this node has saved. It is not gossiped, because each join exchanges the full state. */
+  restore(parts: readonly StatePart[]): void {
+    for (const part of parts) {
+      if ('data' in part) this.#opaque.add(part)
+      else for (const entry of part.entries) this.#table(part.key).merge(entry, this.#wallMs(), this.#freeBytes())
+    }
+  }
+
   /** Merges locally created state and sends it to all members. Returns whether anything changed. */
   share(part: StatePart): boolean {
     const update = this.#merge(part, this.#env.self)
     if (update === undefined) return false
+    this.#env.emit({ type: 'state-changed' })
     const message = this.#toMessage(update)
     if (message.payload.length <= MAX_GOSSIPED_BYTES) this.#membership.broadcast(message, LANE)
     else this.#sendOverStreams(message)
@@ -110,6 +127,7 @@ export class AlertmanagerState implements Layer {
   #onPart(from: PeerId, part: StatePart): void {
     const update = this.#merge(part, from)
     if (update === undefined) return
+    this.#env.emit({ type: 'state-changed' })
     if ('data' in update && this.#opaque.hasEvicted) return // evicted parts would circulate forever
     const message = this.#toMessage(update)
     if (message.payload.length <= MAX_GOSSIPED_BYTES) this.#membership.broadcast(message, LANE)
@@ -121,8 +139,7 @@ export class AlertmanagerState implements Layer {
   #merge(part: StatePart, from: PeerId): StatePart | undefined {
     if ('data' in part) return this.#opaque.add(part) ? part : undefined
     const { key } = part
-    const table = this.#tables.get(key) ?? new EntryTable()
-    this.#tables.set(key, table)
+    const table = this.#table(key)
     const now = this.#wallMs()
     const timely = part.entries.filter(({ updatedAt }) => toMs(updatedAt) <= now + MAX_AHEAD_MS)
     if (timely.length < part.entries.length)
@@ -131,6 +148,12 @@ export class AlertmanagerState implements Layer {
     if (merged.includes(undefined)) this.#reject(from, `the state for "${key}" exceeds the limit of ${MAX_BYTES} bytes`)
     const entries = timely.filter((_entry, i) => merged[i] === true)
     return entries.length === 0 ? undefined : { key, entries }
+  }
+
+  #table(key: string): EntryTable {
+    const table = this.#tables.get(key) ?? new EntryTable()
+    this.#tables.set(key, table)
+    return table
   }
 
   #freeBytes(): number {
