@@ -32,7 +32,7 @@ const UNKNOWN = Symbol('unknown')
 const USERS = 50
 const FLOOD = 2000
 /** The anonymous client's sessions need several times the memory that a map gets. Every second one is small. */
-const ANONYMOUS = { count: 6000, bytes: 64_000 }
+const ANONYMOUS = { count: 4000, bytes: 96_000 }
 /** The heap that Node.js chooses in a container with 512 MB, and the memory that the maps share there. */
 const CONTAINER = { flags: ['--max-old-space-size=256', '--max-semi-space-size=1'], mapBytes: '52mb' }
 const ACTIVE_USERS = 5

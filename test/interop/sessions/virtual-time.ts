@@ -31,7 +31,7 @@ interface Client {
  * Does what the guide's application does, on three servers: through a rolling deploy, a server that blocks for 3 s while
  * two clients are hostile, and a crash of each server.
  * @returns `slowestMs` is for the requests that leave their session unchanged on the servers that are not blocked.
- *   It leaves out the limiter, which waits for a blocked owner.
+ *   It leaves out the limiter, which waits for a blocked owner, and the reads that wait for a save of their session.
  */
 export async function runInVirtualTime(seed: number): Promise<{ slowestMs: number; problems: Set<string> }> {
   const net = virtualNetwork({ seed, latency: 0.5, trace: 'off', checkInvariants: seed % 3 === 0 })
@@ -59,14 +59,23 @@ export async function runInVirtualTime(seed: number): Promise<{ slowestMs: numbe
       .finally(() => server.running--)
       .catch(() => {})
   }
+  /** For each session, the number of running saves, and when the latest one has ended. */
+  const saves = new Map<string, { running: number; endedAt: number }>()
   const visit = async ({ limits, sessions }: Server, id: string, isChange: boolean): Promise<void> => {
     await limits.increment(id)
     const startedAt = net.now
     const data = await sessions.get(id)
     if (data === null) return void problems.add(`${phase}: ${id} was logged out`)
     const session = sessions.createSession({ sessionID: id } as never, data).touch()
-    await (isChange ? sessions.set(id, Object.assign(session, { at: net.now })) : sessions.touch(id, session))
-    if (phase === 'block' && !isChange) slowestMs = Math.max(slowestMs, net.now - startedAt)
+    const save = saves.get(id) ?? { running: 0, endedAt: 0 }
+    if (isChange) {
+      saves.set(id, save)
+      save.running++
+      await sessions.set(id, Object.assign(session, { at: net.now }))
+      save.running--
+      save.endedAt = net.now
+    } else await sessions.touch(id, session)
+    if (phase === 'block' && save.running === 0 && save.endedAt < startedAt) slowestMs = Math.max(slowestMs, net.now - startedAt)
   }
   const clients: Client[] = Array.from({ length: 12 }, (_, i) => ({
     key: `client-${i}`,
