@@ -105,7 +105,8 @@ describe('the workers of a data directory', () => {
       workers.push({ flags, hits: node.crdt('hits', GCounter) })
     }
     await net.settle(Promise.all(workers.flatMap(({ flags, hits }) => [flags.ready(), hits.ready()])))
-    net.partition([nodes[0]], [nodes[1]], [nodes[2]])
+    net.partition([nodes[0]], nodes.slice(1))
+    net.partition([nodes[1]], [nodes[2]])
     for (const [i, { flags, hits }] of workers.entries()) {
       hits.value.add(10 ** i)
       await net.settle(Promise.all([flags.set(`${i}`, 'on'), hits.flush()]))
