@@ -317,6 +317,26 @@ describe('a prefix that is larger than one read', () => {
     expect(JSON.parse(await a.text('GET kv/many/?keys'))).toHaveLength(20_001)
   })
 
+  it('is listed as it was at one moment, although writes come between its pages', async () => {
+    const a = await KvAgent.start('a', STRONG)
+    await a.fill('many/m', 20_001, 0)
+    const transact = storeOf(a).transact.bind(storeOf(a))
+    const put = (key: string) => ({ type: 'put', key: `${FOLDERS.kv}many/${key}`, value: Buffer.of() }) as const
+    const remove = (key: string) => ({ type: 'delete', key: `${FOLDERS.kv}many/${key}` }) as const
+    await transact({ operations: [put('a-old'), put('z-old')] })
+    const writes = [[remove('a-old'), remove('z-old'), put('a-new'), put('a-😀'), put('a-\uffff'), put('z-new')]]
+    vi.spyOn(storeOf(a), 'transact').mockImplementation(async (transaction) => {
+      const isLaterPage = transaction.operations.some((step) => step.type === 'get' && step.after !== undefined)
+      if (isLaterPage) await transact({ operations: writes.pop() ?? [put('m0')] })
+      return transact(transaction)
+    })
+    const keys = JSON.parse(await a.text('GET kv/many/?keys')) as string[]
+    expect(writes).toEqual([])
+    const others = keys.filter((key) => !key.startsWith('many/m'))
+    expect(others).toEqual(['many/a-new', 'many/a-\uffff', 'many/a-😀', 'many/z-new'])
+    expect(keys).toHaveLength(20_005)
+  })
+
   it('is listed in smaller pages if its keys are long', async () => {
     const a = await KvAgent.start('a', STRONG)
     const b = await KvAgent.start('b', STRONG, a)

@@ -3,6 +3,7 @@ import { HearsayError } from 'hearsay'
 import type { StrongEntry, StrongRange, StrongSnapshot, StrongStore } from 'hearsay/plugins'
 import { ChangeIndex } from './change-index.ts'
 import type { Listing } from './entry.ts'
+import { retryConflicts } from './retry.ts'
 
 /** The folders of the strong store that the KV API uses. */
 export const FOLDERS = {
@@ -32,6 +33,12 @@ const PROBE_INTERVAL_MS = 1000
 const KEYS_PER_PAGE = 20_000
 /** The page size to retry with if a response is too large. It is small enough even for the longest keys. */
 const LONG_KEYS_PER_PAGE = 3000
+/** The prefix of all {@link FOLDERS}, and of the key that {@link catchUp} writes. */
+const ROOT = 'consul/'
+const BARRIER_KEY = `${ROOT}barrier`
+const CATCH_UP_TIMEOUT_MS = 5000
+/** After one of these errors of {@link catchUp}, another read of the pages can succeed. */
+const RETRYABLE: readonly unknown[] = ['ERR_COMPACTED', 'ERR_OUTCOME_UNKNOWN', 'ERR_STORE_FULL']
 
 /**
  * Reads one folder of the strong store for blocking queries. All queries share one watch. The watch starts on the first
@@ -104,15 +111,18 @@ function within(folder: string, range: StrongRange): StrongRange {
   return 'key' in range ? { key: folder + range.key } : { prefix: folder + range.prefix }
 }
 
-/** Reads the keys in a range page by page, omitting their values. The result has the revision of the first page. */
+/** Reads the keys in a range as they were at one revision, omitting their values. */
 export function readKeys(store: StrongStore, range: StrongRange): Promise<StrongSnapshot> {
-  return readPages(store, range, KEYS_PER_PAGE).catch((error: unknown) => {
-    if (!(error instanceof HearsayError) || error.code !== 'ERR_TOO_LARGE') throw error
-    return readPages(store, range, LONG_KEYS_PER_PAGE)
-  })
+  return retryConflicts(() =>
+    readPages(store, range, KEYS_PER_PAGE).catch((error: unknown) => {
+      if (!(error instanceof HearsayError) || error.code !== 'ERR_TOO_LARGE') throw error
+      return readPages(store, range, LONG_KEYS_PER_PAGE)
+    }),
+  )
 }
 
-async function readPages(store: StrongStore, range: StrongRange, limit: number): Promise<StrongSnapshot> {
+/** Returns undefined if the read must be repeated. */
+async function readPages(store: StrongStore, range: StrongRange, limit: number): Promise<StrongSnapshot | undefined> {
   const entries: StrongEntry[] = []
   for (let firstRevision: number | undefined; ; ) {
     const { results, revision } = await store.transact({
@@ -121,8 +131,47 @@ async function readPages(store: StrongStore, range: StrongRange, limit: number):
     const [page = []] = results
     firstRevision ??= revision
     for (const entry of page) entries.push(entry)
-    if (page.length < limit) return { entries, revision: firstRevision }
+    if (page.length === limit) continue
+    if (revision === firstRevision || 'key' in range) return { entries, revision }
+    return catchUp(store, range.prefix, entries, firstRevision).catch((error: unknown) => {
+      if (!RETRYABLE.includes((error as HearsayError).code)) throw error
+      return undefined
+    })
   }
+}
+
+/**
+ * Applies the changes since the first page to pages that were read at different revisions. Reading them again instead
+ * might never end while keys keep changing. A watch does not report that it is up to date, so a write marks the end.
+ */
+async function catchUp(
+  store: StrongStore,
+  prefix: string,
+  pages: readonly StrongEntry[],
+  afterRevision: number,
+): Promise<StrongSnapshot | undefined> {
+  const value = new Uint8Array()
+  const { revision } = await store.transact({ operations: [{ type: 'put', key: BARRIER_KEY, value }] })
+  const entries = new Map(pages.map((entry) => [entry.key, entry]))
+  const signal = AbortSignal.timeout(CATCH_UP_TIMEOUT_MS)
+  let isSorted = true
+  for await (const changes of store.watch({ prefix: ROOT }, { afterRevision, signal })) {
+    for (const { key, entry, revision: changedAt } of changes) {
+      if (changedAt >= revision) return { entries: isSorted ? [...entries.values()] : sortByKey(entries), revision }
+      if (!key.startsWith(prefix)) continue
+      isSorted &&= entry === undefined || entries.has(key)
+      if (entry === undefined) entries.delete(key)
+      else entries.set(key, { ...entry, value })
+    }
+  }
+  return undefined
+}
+
+/** Sorts entries as the store does, by the UTF-8 bytes of their keys. */
+function sortByKey(entries: ReadonlyMap<string, StrongEntry>): StrongEntry[] {
+  return Array.from(entries.values(), (entry) => ({ entry, bytes: Buffer.from(entry.key) }))
+    .sort((a, b) => a.bytes.compare(b.bytes))
+    .map(({ entry }) => entry)
 }
 
 /**
