@@ -226,9 +226,9 @@ export interface Codes {
    */
   ERR_KUBERNETES_API: 'warning' | 'finding'
   /**
-   * Clusters export one Service with different ports, or an importer that is not a live member writes to the same
-   * cluster.
-   * Remedy: Follow the finding's advice: align the ports, or join or stop the other importer.
+   * Clusters export one Service with different ports, an exported Service's catalog name is ambiguous, or an importer
+   * that is not a live member writes to the same cluster.
+   * Remedy: Follow the finding's advice: align the ports, add an annotation, or join or stop the other importer.
    */
   ERR_KUBERNETES_CONFLICT: 'warning' | 'finding'
   /**
@@ -287,8 +287,8 @@ export interface Codes {
    */
   ERR_METRICS: 'warning'
   /**
-   * A GraphQL subscription, or the clients of a socket.io server, may have missed events.
-   * Remedy: Subscribe again and reload the data, for example in the option `onGap`.
+   * A topic without a `gap` listener, a GraphQL subscription, or the clients of a socket.io server may have missed events.
+   * Remedy: Listen for `gap`, or use the option `onGap`, and reload the data there.
    */
   ERR_MISSED_MESSAGES: 'HearsayError' | 'warning'
   /**
