@@ -44,6 +44,7 @@ export {
 export { bindCallbacks, type BoundedStreamOptions, ContextEmitter, safely } from 'hearsay-common/io'
 
 // Helpers
+export { fileError, writeFileAtomically } from 'hearsay-common/io'
 export { STORE_DEFAULTS } from './features/store/protocol/replica/options.ts'
 export { validateAckOptions } from './features/store/validate-options.ts'
 export type { ProbeCounters } from './membership/detection/adaptive-threshold/network-quality.ts'

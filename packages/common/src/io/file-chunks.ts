@@ -9,6 +9,8 @@ const READ_BYTES = 262_144
  *
  * @param id - Makes the temporary name unique.
  * @throws {HearsayError} `ERR_DISK_FULL`, `ERR_NO_SUCH_FILE` or `ERR_FILE`, or any error that `produce` throws.
+ * @example
+ * await writeFileAtomically(context.host.files, 'state', context.host.random(), (write) => write(Uint8Array.of(1)))
  */
 export async function writeFileAtomically<R>(
   files: FileSystem,

@@ -70,7 +70,12 @@ const ERRORS_BY_ERRNO: Readonly<Record<string, readonly [HearsayErrorCode, strin
   EDQUOT: ['ERR_DISK_FULL', 'the disk quota is exceeded; free up space and try again'],
 }
 
-/** Converts a file system error to a `HearsayError`, with the original error as its `cause`. */
+/**
+ * Converts a file system error to a `HearsayError`, with the original error as its `cause`.
+ *
+ * @example
+ * console.log(fileError(error, 'state').code)
+ */
 export function fileError(error: unknown, path: string): HearsayError {
   if (error instanceof HearsayError) return error
   const { code = '', message } = error as NodeJS.ErrnoException

@@ -1,6 +1,5 @@
 /** A plugin that replicates the state of an Alertmanager cluster. This module also loads in a browser. */
-import { checkOptions, matching } from 'hearsay-common'
-import { HearsayError } from 'hearsay/core'
+import { checkOptions, HearsayError } from 'hearsay/core'
 import type { Plugin } from 'hearsay/plugin-api'
 import { Alertmanager } from './alertmanager.ts'
 
@@ -33,7 +32,8 @@ export interface AlertmanagerApi {
  * console.log(node.alertmanager.silences())
  */
 export function alertmanager(options: AlertmanagerOptions = {}): Plugin<AlertmanagerApi> {
-  checkOptions(options, { path: matching(/./s, 'the path of a file') })
+  checkOptions(options, { path: 'string' })
+  if (options.path === '') throw new HearsayError('ERR_BAD_OPTION', 'path must be the path of a file')
   return {
     name: 'alertmanager',
     setup(context) {

@@ -1,7 +1,6 @@
-import { decodeUtf8, encodeUtf8, shellQuote } from 'hearsay-common'
-import { assertRegularFile, fileError, writeFileAtomically } from 'hearsay-common/io'
+import { decodeUtf8, encodeUtf8 } from 'hearsay-common'
 import { HearsayError } from 'hearsay/core'
-import type { PluginContext } from 'hearsay/plugin-api'
+import { fileError, type PluginContext, writeFileAtomically } from 'hearsay/plugin-api'
 import type { AlertmanagerState } from './protocol/alertmanager-state.ts'
 import { ALERTMANAGER_PARTS } from './protocol/codec/part-format.ts'
 import type { StatePart } from './protocol/state-entry.ts'
@@ -25,7 +24,7 @@ export function persistState(context: PluginContext, state: AlertmanagerState, p
   let isClosed = false
   let delayMs = MIN_DELAY_MS
   let saving = Promise.resolve()
-  let failure: HearsayError | undefined
+  let failure: { readonly code: 'ERR_DISK_FULL' | 'ERR_FILE'; readonly message: string } | undefined
   const save = async (): Promise<void> => {
     if (!isDirty || context.isHalted()) return
     isDirty = false
@@ -38,8 +37,10 @@ export function persistState(context: PluginContext, state: AlertmanagerState, p
       })
       failure = undefined
     } catch (error) {
-      failure = fileError(error, path)
-      context.warn({ code: failure.code, message: `the Alertmanager state cannot be saved: ${failure.message}` })
+      const { code, message: reason } = fileError(error, path)
+      const message = `the Alertmanager state cannot be saved: ${reason}`
+      failure = { code: code === 'ERR_DISK_FULL' ? code : 'ERR_FILE', message }
+      context.warn(failure)
       onChange()
     }
   }
@@ -53,11 +54,8 @@ export function persistState(context: PluginContext, state: AlertmanagerState, p
     })
   }
   state.restore(readState(context, path))
-  context.diagnose(() => {
-    if (failure === undefined) return []
-    const message = `the Alertmanager state cannot be saved: ${failure.message}`
-    return [{ code: failure.code, message, advice: 'Free up space or repair the disk. The node keeps trying' }]
-  })
+  const advice = 'Free up space or repair the disk. The node keeps trying, and needs no restart'
+  context.diagnose(() => (failure === undefined ? [] : [{ ...failure, advice }]))
   context.hook('close', () => {
     isClosed = true
     return saving.then(save)
@@ -69,14 +67,14 @@ function readState({ host: { files } }: PluginContext, path: string): readonly S
   let bytes: Uint8Array
   try {
     const status = files.statSync(path)
-    assertRegularFile(status, path)
     if (status === undefined) return []
+    if (!status.isFile) throw new HearsayError('ERR_FILE', `${path} is not a regular file`)
     bytes = files.readFileSync(path)
   } catch (error) {
     throw fileError(error, path)
   }
   const onDamage = (reason: string): never => {
-    const advice = `run "rm ${shellQuote(path)}", and the node gets the state from the other members`
+    const advice = 'delete it, and the node gets the state from the other members'
     throw new HearsayError('ERR_CORRUPT', `${path} is damaged (${reason}): ${advice}`)
   }
   if (HEADER.every((byte, i) => bytes[i] === byte))
