@@ -22,7 +22,7 @@ it('prints no TLS key of a node, an agent, a client of etcd or the application',
     response.writeHead(403).end(),
   )
   await once(server.listen(0, '127.0.0.1'), 'listening')
-  onTestFinished(() => void server.close().closeAllConnections())
+  onTestFinished(() => server.close().closeAllConnections())
   expect(await finder.reachable({ server })).not.toEqual([])
 
   const contexts: PluginContext[] = []

@@ -87,7 +87,7 @@ async function refusingServer(): Promise<{ url: string; credentials: string[] }>
     else response.writeHead(403).end(JSON.stringify({ code: 7, message: 'permission denied' }))
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
-  onTestFinished(() => void server.close().closeAllConnections())
+  onTestFinished(() => server.close().closeAllConnections())
   return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, credentials }
 }
 
@@ -225,7 +225,8 @@ describe('a node with every plugin', () => {
     './rate-limiter-flexible': () =>
       new RateLimiterHearsay({ storeClient: a.shardedMap('limits'), points: 1, duration: 1 }),
     // The getters of socket.io's own namespace return new objects without end.
-    './socket.io': () => ({ ...new Server({ adapter: createAdapter(a) }).of('/').adapter, nsp: undefined }),
+    './socket.io': () =>
+      Object.entries(new Server({ adapter: createAdapter(a) }).of('/').adapter).filter(([name]) => name !== 'nsp'),
     async './testing'() {
       const net = virtualNetwork({ plugins: [plugins.shardedMap(), plugins.witness(), alertmanager()] as AnyPlugin[] })
       return [net, await net.createNode({ key: KEY, dialect: 'alertmanager' })]

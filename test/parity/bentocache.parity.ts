@@ -57,7 +57,7 @@ async function compare(seed: number, settings: Settings): Promise<Step[]> {
   await net.advance(5000)
   const sides = [
     createSide(settings, (store, server) => withHearsayBus(nodes[server] as never, store)),
-    createSide(settings, (store) => store.useBus({ options: {}, factory: () => new MemoryTransport() } as never)),
+    createSide(settings, (store) => store.useBus({ options: {}, factory: () => new MemoryTransport() })),
   ]
   const partsOf = (bento: (typeof sides)[0][0]): Cache[] => [bento.use(), bento.namespace('users')]
   for (const bento of sides.flat()) partsOf(bento)

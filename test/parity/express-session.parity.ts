@@ -72,11 +72,11 @@ async function act(action: Action, request: { session: session.Session & { visit
 const onExpress: Framework = async (store, random, closers) => {
   const flag = (): boolean => pick([true, false], random)
   const options = { resave: flag(), rolling: flag(), saveUninitialized: flag(), secret: SECRET, store }
-  const cookie = flag() ? { maxAge: HOUR_MS } : {}
+  const lifetime = flag() ? { maxAge: HOUR_MS } : {}
   const genid = flag() ? { genid: () => crypto.randomUUID().repeat(10) } : {}
   const server = express()
-    .use(session({ ...options, ...genid, cookie, unset: pick(['keep', 'destroy'] as const, random) }))
-    .use(async (request, response) => void response.send(await act(request.path.slice(1) as Action, request)))
+    .use(session({ ...options, ...genid, cookie: lifetime, unset: pick(['keep', 'destroy'] as const, random) }))
+    .use((request, response) => void act(request.path.slice(1) as Action, request).then((body) => response.send(body)))
     .listen(0, '127.0.0.1')
   closers.push(() => server.close())
   await once(server, 'listening')

@@ -53,7 +53,10 @@ async function run(grpc: typeof grpc114, seed: number): Promise<Step[]> {
   for (const [expected, ours, original = ours] of OPTIONS) {
     const requests = Array.from({ length: 4 }, () => choose(['abort', 'echo', '']))
     const results: unknown[] = []
-    for (const [target, options] of Object.entries({ 'hearsay:///names': ours, [`ipv4:${addresses}`]: original })) {
+    for (const [target, options] of Object.entries({
+      'hearsay:///names': ours,
+      [`ipv4:${addresses.join()}`]: original,
+    })) {
       const client = new grpc.Client(target, grpc.credentials.createInsecure(), options)
       const call = (request: string): Promise<unknown> =>
         new Promise((resolve) => {
@@ -68,7 +71,7 @@ async function run(grpc: typeof grpc114, seed: number): Promise<Step[]> {
       results.push([reached.size, await Promise.all(requests.map(call))])
       client.close()
     }
-    steps.push({ operation: `${requests} with ${JSON.stringify(ours)}`, ours: results[0], original: results[1] })
+    steps.push({ operation: `${requests.join()} with ${JSON.stringify(ours)}`, ours: results[0], original: results[1] })
   }
   for (const { server } of servers) server.forceShutdown()
   await net.settle(Promise.all(nodes.map((node) => node.close())))

@@ -124,7 +124,7 @@ function openTelemetry(sdk: typeof sdk2, metrics: Metric[], temporality: 'CUMULA
     protected async onForceFlush(): Promise<void> {}
     protected async onShutdown(): Promise<void> {}
   }
-  const create = (): { meter: Meter; read(): Promise<unknown> } => {
+  const create = (): { meter: Meter; read: () => Promise<unknown> } => {
     const reader = new Reader({ aggregationTemporalitySelector: () => sdk.AggregationTemporality[temporality] })
     const read = async (): Promise<unknown> => {
       const { resourceMetrics, errors } = await reader.collect()

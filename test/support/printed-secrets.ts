@@ -68,7 +68,7 @@ export class SecretFinder {
         const text = isBytes ? Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString('latin1') : value
         found.push(...this.#secretsIn(text).map((secret) => `${path}: ${secret}`))
       } else if (value instanceof Promise)
-        queue.push([`${path}.then`, await Promise.race([value, undefined]).catch((error: unknown) => error)])
+        queue.push([`${path}.then`, await Promise.race([value, Promise.resolve()]).catch((error: unknown) => error)])
       else if (Object(value) === value)
         for (const [key, child] of childrenOf(value as object)) queue.push([`${path}.${key}`, child])
     }

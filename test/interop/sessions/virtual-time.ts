@@ -75,7 +75,8 @@ export async function runInVirtualTime(seed: number): Promise<{ slowestMs: numbe
       save.running--
       save.endedAt = net.now
     } else await sessions.touch(id, session)
-    if (phase === 'block' && save.running === 0 && save.endedAt < startedAt) slowestMs = Math.max(slowestMs, net.now - startedAt)
+    if (phase === 'block' && save.running === 0 && save.endedAt < startedAt)
+      slowestMs = Math.max(slowestMs, net.now - startedAt)
   }
   const clients: Client[] = Array.from({ length: 12 }, (_, i) => ({
     key: `client-${i}`,

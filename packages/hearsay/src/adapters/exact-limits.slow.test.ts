@@ -27,7 +27,7 @@ describe.each(Object.entries(LIMITERS))('%s', (_name, open) => {
     const guess = (client: string): Promise<number[]> =>
       Promise.all([...limiters, ...limiters].map((hit) => hit(client)))
     const counts = await net.settle(Promise.all(CLIENTS.map(guess)))
-    expect(counts.map((own) => own.sort())).toEqual(CLIENTS.map(() => [1, 2, 3, 4, 5, 6]))
+    expect(counts.map((own) => own.sort((a, b) => a - b))).toEqual(CLIENTS.map(() => [1, 2, 3, 4, 5, 6]))
     expect(net.now - startedAt).toBeGreaterThanOrEqual(400)
   })
 

@@ -32,7 +32,7 @@ async function startSite(size: number, dataDir?: string) {
     each(ids, (id) => store.set(id, sessionOf(bytes)).then(() => store.get(id)))
   const ringsOf = (node: (typeof nodes)[number]) => (node.stats() as unknown as { rings: RingStats[] }).rings
   const usedShare = (): number =>
-    Math.max(...nodes.map((node) => ringsOf(node).reduce((sum, { bytes = 0 }) => sum + bytes, 0))) / BUDGET
+    Math.max(...nodes.map((node) => ringsOf(node).reduce((sum, { bytes }) => sum + bytes, 0))) / BUDGET
   return { net, nodes, open, each, logIn, usedShare }
 }
 

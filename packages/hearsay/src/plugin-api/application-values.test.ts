@@ -72,7 +72,7 @@ describe('the structured codec', () => {
     const decoded = roundTrip(error) as Error
     expect(decoded).toBeInstanceOf(RangeError)
     expect([decoded.message, decoded.stack, String(decoded.cause)]).toEqual(['too far', error.stack, 'Error: why'])
-    expect({ ...decoded }).toEqual({ code: 'E_FAR' })
+    expect(Object.fromEntries(Object.entries(decoded))).toEqual({ code: 'E_FAR' })
     expect(Error.stackTraceLimit).toBe(stackTraceLimit)
   })
 

@@ -219,7 +219,7 @@ function hasToJson(value: object): value is { toJSON(key: string): unknown } {
   return typeof (value as { toJSON?: unknown }).toJSON === 'function'
 }
 
-function hasOwnToJson(value: object): value is { toJSON(key: string): unknown } {
+function hasOwnToJson(value: object): value is { toJSON: unknown } {
   return hasToJson(value) && isEnumerable(value, 'toJSON')
 }
 

@@ -15,7 +15,7 @@ const keys = generateKeyPairSync('rsa', { modulusLength: 2048 })
 const app = express()
 const server = app.listen(0, '127.0.0.1')
 await once(server, 'listening')
-afterAll(() => Promise.all([node.close(), server.close()]))
+afterAll(() => node.close().then(() => server.close()))
 const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
 const issuer = `${origin}/provider`
 let duringSlow = (): Promise<unknown> => Promise.resolve()
@@ -26,7 +26,7 @@ app.get('/provider/.well-known/openid-configuration', (_, response) => {
   response.json({ issuer, authorization_endpoint: `${issuer}/auth`, jwks_uri: `${issuer}/jwks`, ...supported })
 })
 const client = { issuerBaseURL: issuer, baseURL: origin, clientID: 'app', secret: 's'.repeat(40) }
-app.use(oidc.auth({ ...client, authRequired: false, session: { store: store as never }, backchannelLogout: true }))
+app.use(oidc.auth({ ...client, authRequired: false, session: { store }, backchannelLogout: true }))
 app.get('/user', (request, response) => void response.send(request.oidc.user?.['sub'] ?? 'nobody'))
 app.get('/slow', (_, response) => void duringSlow().then(() => response.end()))
 

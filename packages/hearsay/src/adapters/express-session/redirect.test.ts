@@ -32,7 +32,7 @@ describe.each(Object.entries(CHANGES))('a read that follows %s by 20 ms', (_, { 
     ['another worker', 1, 100],
     ['another worker', 1, 2000],
     ['the same worker', 0, 2000],
-  ] as const)('sees it on %s (%i), while a third worker is busy for %i ms', async (_, reader, busyMs) => {
+  ] as const)('sees it on %s (%i), while a third worker is busy for %i ms', async (_where, reader, busyMs) => {
     const { net, members, stores, notes } = await startWorkers()
     let pending = IDS.length
     net.block(members[2].node, busyMs)

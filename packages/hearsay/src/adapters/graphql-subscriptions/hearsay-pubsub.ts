@@ -275,8 +275,7 @@ export class HearsayPubSub<Events extends object = Record<string, unknown>>
  * users would then share one trigger.
  */
 function triggerName(trigger: unknown): string {
-  const isId =
-    typeof trigger === 'object' && (trigger?.toString ?? Object.prototype.toString) !== Object.prototype.toString
-  const isNumber = typeof trigger === 'number' || typeof trigger === 'bigint'
-  return isId || isNumber ? String(trigger) : checkString('a trigger', trigger as string)
+  if (typeof trigger === 'number' || typeof trigger === 'bigint') return String(trigger)
+  const id = typeof trigger === 'object' ? (trigger as { toString?: () => string } | null)?.toString?.() : undefined
+  return id === undefined || id.startsWith('[object ') ? checkString('a trigger', trigger as string) : id
 }

@@ -73,7 +73,7 @@ function toRows(payload: unknown): Row[] {
 
 function hasToJson(value: unknown): value is { toJSON(): unknown } {
   if (typeof value !== 'object' || value instanceof Date || isUint8Array(value)) return false
-  return typeof (value as { toJSON?: unknown } | null)?.toJSON === 'function'
+  return typeof Reflect.get(value ?? {}, 'toJSON') === 'function'
 }
 
 function isData(value: unknown): boolean {
@@ -106,7 +106,7 @@ function fromRows(rows: readonly Row[]): unknown {
   for (const [i, [kind, numbers]] of rows.entries()) {
     if (kind === 'value') continue
     const target = values[i]
-    const items = numbers.map((number) => values[Number(number)])
+    const items = numbers.map((number) => values.at(number))
     if (Array.isArray(target)) for (const item of items) target.push(item)
     else if (target instanceof Set) for (const item of items) target.add(item)
     else

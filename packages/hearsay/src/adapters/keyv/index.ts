@@ -128,7 +128,7 @@ export class KeyvStore {
 
   /** @param ttlMs - Default: no expiry. */
   async set(key: string, value: unknown, ttlMs: number = Number.POSITIVE_INFINITY): Promise<void> {
-    await (ttlMs < 0 ? this.delete(key) : this.#map.use((map) => this.#write(map, String(key), value, ttlMs)))
+    await (ttlMs < 0 ? this.delete(key) : this.#map.use((map) => this.#write(map, key, value, ttlMs)))
   }
 
   /**
@@ -139,7 +139,8 @@ export class KeyvStore {
     return Promise.all(entries.map(({ key, value, ttl }) => this.set(key, value, ttl).then(() => true))) as never
   }
 
-  async #write(map: OpenShardedMap<unknown>, key: string, value: unknown, ttlMs: number): Promise<void> {
+  async #write(map: OpenShardedMap<unknown>, given: string | number, value: unknown, ttlMs: number): Promise<void> {
+    const key = String(given)
     const fitted = this.#fit(key)
     const name = this.#prefix + fitted
     try {
@@ -189,8 +190,9 @@ export class KeyvStore {
     })
   }
 
-  /** Lists the keys and values of this adapter's namespace. */
+  /** Lists the keys and values of this adapter's namespace. @throws {HearsayError} `ERR_BAD_OPTION` if it has several. */
   async *iterator<Value>(): AsyncGenerator<[string, Awaited<Value>], void> {
+    if (this.#isShared) throw badOption(SHARED)
     const map = await this.#map.use(async (open) => open)
     map.assertReachable()
     for await (const key of map.keys({ timeoutMs: this.#limits.timeoutMs })) {

@@ -161,8 +161,16 @@ export class HearsayAdapter extends Adapter implements Receiver {
         rooms: rooms.filter((room) => typeof room === 'string'),
         data: {},
       }
-      const choices = [{ id, handshake, rooms, data }, { ...bare, data }, { ...bare, handshake }, bare]
-      response.write(() => this.#encodeFirst([...choices, { ...bare, rooms: [id] }], `a part of socket ${id}`))
+      const withFields = (rest: object) => () => ({ ...rest, data: this.#encodableFields(data) })
+      const choices = [
+        () => ({ id, handshake, rooms, data }),
+        () => ({ ...bare, data }),
+        withFields({ ...bare, handshake }),
+        withFields(bare),
+        () => bare,
+        () => ({ ...bare, rooms: [id] }),
+      ]
+      response.write(() => this.#encodeFirst(choices, `a part of the data or handshake of socket ${id}`))
     }
     response.end()
   }
@@ -180,7 +188,7 @@ export class HearsayAdapter extends Adapter implements Receiver {
     }
     try {
       super.broadcastWithAck(packet, options, add, (value: unknown) => {
-        response.write(() => this.#encodeFirst([value, undefined], "a client's acknowledgement"))
+        response.write(() => this.#encodeFirst([() => value, () => undefined], "a client's acknowledgement"))
         add(-1)
       })
     } catch (error) {
@@ -189,10 +197,23 @@ export class HearsayAdapter extends Adapter implements Receiver {
     }
   }
 
+  /** Returns the fields of a socket's data that can be sent, so that a timer does not hide the user's id beside it. */
+  #encodableFields(data: unknown): object {
+    const fields = typeof data === 'object' && data !== null && !ArrayBuffer.isView(data) ? Object.entries(data) : []
+    const isEncodable = ([, value]: [string, unknown]): boolean => {
+      try {
+        return this.#codec.encodeValue(value).length > 0
+      } catch {
+        return false
+      }
+    }
+    return Object.fromEntries(fields.filter(isEncodable))
+  }
+
   /** Encodes the first value that can be encoded. */
-  #encodeFirst([value, ...fallbacks]: readonly unknown[], what: string): Frame[] {
+  #encodeFirst([create, ...fallbacks]: readonly (() => unknown)[], what: string): Frame[] {
     try {
-      return this.#codec.encodeValue(value)
+      return this.#codec.encodeValue(create?.())
     } catch (error) {
       if (fallbacks.length === 0) throw error
       const { code, message } = error as HearsayError

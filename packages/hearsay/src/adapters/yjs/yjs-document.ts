@@ -106,7 +106,7 @@ function checkDepth({ doc, beforeState, afterState }: Y.Transaction): void {
 function follow(shared: Y.Doc, follower: WeakRef<Y.Doc>): () => void {
   const onUpdate = (update: Uint8Array): void => {
     const doc = follower.deref()
-    if (doc === undefined) return void shared.off('update', onUpdate)
+    if (doc === undefined) return shared.off('update', onUpdate)
     const origin = (doc.store.pendingStructs ?? doc.store.pendingDs) === null ? REMOTE_ORIGIN : MIXED_ORIGIN
     const isNested = receiving.has(doc)
     receiving.add(doc)

@@ -241,8 +241,9 @@ export class MapClient {
    */
   #announce({ key, request }: Call, ahead: Request | undefined): void {
     const { context, shards } = this.#holder
-    const { shard, slot, sequence } = request ?? (ahead as Request)
-    if (sequence === 0) return
+    const sent = request ?? ahead
+    if (sent === undefined || sent.sequence === 0) return
+    const { shard, slot, sequence } = sent
     const batch = { slot, sequence: sequence + Number(request === undefined), operations: [], isRetry: false }
     const self = context.ownership.self.name
     const isAtOwner = request?.attempts[0]?.member === self // it has already sent the change to the backups

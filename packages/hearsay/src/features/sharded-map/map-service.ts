@@ -153,7 +153,10 @@ export class MapService {
     traceContext: TraceContext | undefined,
     later: (reply: Reply) => void,
   ): Reply | undefined {
-    if (batch.operations.length === 0) return void this.announce(key, batch, from)
+    if (batch.operations.length === 0) {
+      this.announce(key, batch, from)
+      return undefined
+    }
     if (batch.sequence === 0 && this.#announced.isAwaited(key)) return RETRY
     if (!HANDLERS.hasSubscribers) return this.#serve(key, batch, later)
     const run = (): Promise<Reply> =>

@@ -34,8 +34,8 @@ export function loadSystemCalls(): Promise<SystemCalls> {
 
 async function load(): Promise<SystemCalls> {
   // A bundler fails on a binary, so it must not follow this import. File tracers evaluate the name, and do follow it.
-  let name = 'koffi'
-  name += ''
+  let name = 'kof'
+  name += 'fi'
   const koffi = (await import(/* webpackIgnore: true */ /* @vite-ignore */ name)) as typeof import('koffi')
   const libc = koffi.load(null)
   const flock = libc.func('int flock(int, int)') as (fd: number, operation: number) => number
