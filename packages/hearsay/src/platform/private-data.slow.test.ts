@@ -66,6 +66,18 @@ describe('a node without settings', () => {
     expect([statSync(join(dataDir, '.key.pem')).mode & 0o077, warnings()]).toEqual([0, ['ERR_BAD_KEY']])
   })
 
+  it('gives a rotated key to a new worker, and makes it private again after a recursive chmod', async () => {
+    const first = await start({ dataDir })
+    await first.ready()
+    for await (const _ of first.keys.rotate());
+    const path = join(dataDir, readdirSync(dataDir).find((name) => /^\.keyring-\w+$/.test(name)) ?? 'missing')
+    chmodSync(path, 0o644)
+    const warnings = captureWarnings()
+    const second = await start({ dataDir })
+    expect(second.keys.ring).toEqual(first.keys.ring)
+    expect([statSync(path).mode & 0o077, warnings()]).toEqual([0, ['ERR_BAD_KEY']])
+  })
+
   // regression: other-user-rewrites-sessions-of-a-default-node
   it('cannot be joined by its address, and the other node is told what to do', async () => {
     const node = await start()

@@ -34,20 +34,25 @@ export async function prepareDataDir(path: string, logger: Logger | undefined): 
     // An application that expected its existing data would otherwise start empty without a word.
     if (isNew && !tryLog(logger, 'info', { path: folder }, 'created the data directory'))
       process.stderr.write(`hearsay: created the data directory ${folder}\n`)
+    assertPrivate(folder)
+    const keyFiles = [KEY_FILE, ...readdirSync(folder).filter((name) => /^\.keyring-[\da-f]{8}$/.test(name))]
     // Check the entries too. Another user may have created one before the directory's permissions were corrected.
-    for (const name of ['', KEY_FILE, 'processes', 'votes', ...DATA_FOLDERS]) assertPrivate(join(folder, name))
+    for (const name of [...keyFiles, 'processes', 'votes', ...DATA_FOLDERS]) assertPrivate(join(folder, name))
     // The flag refuses a symbolic link. A failing disk is reported when the node registers.
     if (readdirSync(folder).length === 0)
       await writeFile(join(folder, '.gitignore'), '*\n', { flag: 'wx', mode: PRIVATE_FILE_MODE }).catch(() => {})
     // Make the key and the data private again if a recursive chmod, as in some deploy scripts, has opened them to other
     // users. The data may contain sessions.
-    for (const name of [KEY_FILE, ...DATA_FOLDERS]) {
+    for (const name of [...keyFiles, ...DATA_FOLDERS]) {
       const stats = statSync(join(folder, name), { throwIfNoEntry: false })
       if (stats === undefined || (stats.mode & 0o077) === 0) continue
-      chmodSync(join(folder, name), name === KEY_FILE ? PRIVATE_FILE_MODE : 0o700)
-      const advice = `if they may have, stop all processes that use it, and run "rm ${shellQuote(join(folder, name))}"`
+      chmodSync(join(folder, name), keyFiles.includes(name) ? PRIVATE_FILE_MODE : 0o700)
+      const advice =
+        name === KEY_FILE
+          ? `if they may have, stop all processes that use it, and run "rm ${shellQuote(join(folder, name))}"`
+          : 'if they may have, stop all members, and restart them with a new key'
       const warning = `other users could read the key in ${folder}: ${advice}`
-      if (name === KEY_FILE) process.emitWarning(warning, { type: 'HearsayWarning', code: 'ERR_BAD_KEY' })
+      if (keyFiles.includes(name)) process.emitWarning(warning, { type: 'HearsayWarning', code: 'ERR_BAD_KEY' })
     }
     return folder
   } catch (error) {
