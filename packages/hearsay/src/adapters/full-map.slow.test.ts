@@ -169,6 +169,16 @@ describe('a full map of sessions', () => {
     },
   )
 
+  it('logs nobody out for a burst of huge sessions', async () => {
+    const site = await openSite(1)
+    await site.logIn(KEYS)
+    await site.cluster.net.advance(120_000)
+    const huge = range(12).map(String)
+    await site.logIn(huge, 200_000)
+    expect(await site.missing(KEYS)).toEqual([])
+    expect((await site.missing(huge)).length).toBeGreaterThan(5)
+  })
+
   // regression: redirect-overtakes-the-session-save
   it('lets no save wait for the write that records the first use', async () => {
     const { net, members } = await start(2, {}, 1, { latency: 10, jitterMs: 0 })

@@ -16,6 +16,7 @@ import {
   OPERATIONS,
   type OpenShardedMap,
   type Operation,
+  reuseMarkOf,
   type ShardedMapSource,
   SLOW_MS,
   STORE_TIMEOUT,
@@ -53,6 +54,8 @@ interface Stored {
   readonly endsAt: number
   /** The version of the session's entry in the map. Set only if the session was loaded. */
   readonly version?: number | undefined
+  /** How the stored text must still start for a save to succeed. Set only if the session was loaded. */
+  readonly start?: string | undefined
   /** The cookie's `expires` at the time when the session was loaded, in milliseconds since the Unix epoch. */
   readonly cookieExpiry?: number | undefined
 }
@@ -184,6 +187,7 @@ export class SessionStore extends Store {
       session.cookie.originalMaxAge = originalMaxAge // the assignment above has overwritten it
     }
     this.#stored.set(session, { ...stored, cookieExpiry: undefined })
+    this.#storedParts.set(session.cookie, { ...stored, cookieExpiry: undefined })
     return session
   }
 
@@ -366,7 +370,10 @@ export class SessionStore extends Store {
       cookieExpiry = Date.now() + leftMs
       Object.assign(cookie, { expires: new Date(cookieExpiry).toISOString() })
     }
-    const stored = { key, text, endsAt: now + leftMs - 1, version: entry.version, cookieExpiry }
+    const mark = reuseMarkOf(text)
+    const start = text[mark.length] === '{' ? `${mark}{` : undefined
+    const endsAt = now + leftMs - 1
+    const stored = { key, text: text.slice(mark.length), start, endsAt, version: entry.version, cookieExpiry }
     this.#stored.set(session, stored)
     for (const part of Object.values(session)) if (isObject(part)) this.#storedParts.set(part, stored)
     return session as SessionData
@@ -433,8 +440,9 @@ export class SessionStore extends Store {
     const key = keyOf(id)
     const now = this.#map.now()
     const isFrameworks = 'req' in session || session.isModified !== undefined
-    const { endsAt = -Infinity } = (isFrameworks ? this.#storedFor(key, session) : this.#originOf(session, key)) ?? {}
-    const saving = { key, text: '', endsAt }
+    const { endsAt = -Infinity, start } =
+      (isFrameworks ? this.#storedFor(key, session) : this.#originOf(session, key)) ?? {}
+    const saving = { key, text: '', start, endsAt }
     const ttlMs = this.#ttlOf(session, lifeMs)
     // A new session overwrites a tombstone, because the caller may reuse the id of a destroyed session. For a request,
     // that is safe only until the cookie is sent. After that, the tombstone may come from this client's logout.
@@ -445,7 +453,7 @@ export class SessionStore extends Store {
     const isUsed = isMark(session) || ids.some((one) => this.#returned.has(keyOf(one)))
     const argument = this.#map.encode(text)
     const createdAt = this.#createdAt.get(session)
-    const operation = { type: OPERATIONS.save, condition, ttlMs, argument, prefix, isUsed, createdAt }
+    const operation = { type: OPERATIONS.save, condition, ttlMs, argument, prefix: prefix ?? start, isUsed, createdAt }
     this.#stored.set(session, saving)
     const isSaved = await this.#map.change(key, operation, this.#limits)
     if (isSaved && isFrameworks && this.#stored.get(session) === saving)

@@ -53,6 +53,28 @@ describe('a session whose logout was confirmed', () => {
     expect(await net.settle(b.accepted(IDS))).toEqual([])
   })
 
+  it('stays out if its id is used again, or if a running request saves a copy', async () => {
+    const { net, a, b } = await startServers('a', 'b')
+    const [here, there] = [new SessionStore(a.map), new SessionStore(b.map)]
+    const load = async (): Promise<object> =>
+      here.createSession({} as never, (await net.settle(here.get('id'))) as SessionData)
+    const user = async (): Promise<unknown> => (await net.settle(there.get<{ user: string }>('id')))?.user
+    const save = (store: SessionStore, session: object): Promise<void> => net.settle(store.set('id', session))
+    await save(there, { cookie: {}, user: 'asha' })
+    for (const next of ['ravi', 'mei']) {
+      const running = Object.assign(await load(), { seen: next })
+      await net.settle(there.destroy('id'))
+      await save(here, { ...running })
+      expect(await user()).toBeUndefined()
+      for (const name of ['guest', 'another guest']) await save(there, { cookie: {}, user: name })
+      for (const stale of [running, running, { ...running }]) await save(here, stale)
+      expect(await user()).toBe('another guest')
+      const current = await load()
+      for (const name of ['nobody', next]) await save(here, Object.assign(current, { user: name }))
+      expect(await user()).toBe(next)
+    }
+  })
+
   it('is not accepted on the other side of a partition', async () => {
     const { net, a, b } = await startServers('a', 'b')
     net.partition([a.node], [b.node])

@@ -27,7 +27,7 @@ export { type CallOptions, MAX_TIMEOUT_MS, SLOW_MS } from './client.ts'
 export type { Sum } from './count.ts'
 export type { OpenShardedMap } from './sharded-map.ts'
 export * from './stores.ts'
-export { CONDITIONS, GENERATION_MARK, MAX_TTL_MS, OPERATIONS, type Operation } from './wire.ts'
+export { CONDITIONS, GENERATION_MARK, MAX_TTL_MS, OPERATIONS, type Operation, reuseMarkOf } from './wire.ts'
 
 const { weight, tags, requireQuorum, codec, signal } = RING_RULES
 const RULES: Rules<ShardedMapOptions> = {

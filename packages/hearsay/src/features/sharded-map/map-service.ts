@@ -33,6 +33,8 @@ import {
   OPERATIONS,
   type Operation,
   RETRY,
+  REUSE_MARK,
+  reuseMarkOf,
   SCANS,
   STATUSES,
   writeOutcome,
@@ -434,7 +436,8 @@ export class MapService {
     if (type <= OPERATIONS.save) {
       const isUsed = operation.isUsed === true || current?.use === USES.used
       const use = !isEvictable(type) ? USES.kept : isUsed ? USES.used : USES.unused
-      return { response: YES, entry: new Entry(dot, argument as Uint8Array, now + ttlMs, use, now) }
+      const value = type === OPERATIONS.save ? this.#marked(operation, stored, dot) : (argument as Uint8Array)
+      return { response: YES, entry: new Entry(dot, value, now + ttlMs, use, now) }
     }
     if (type === OPERATIONS.increment) {
       const { value = 0, expiresAt = now + ttlMs } = this.#countOf(current, now) ?? {}
@@ -462,6 +465,14 @@ export class MapService {
       return { response: YES, entry: undefined }
     const entry = stored?.isFinal === true ? undefined : this.#holder.tombstones.create(dot) // the other side may have the key
     return entry === undefined && current === undefined ? { response: NO } : { response: existed, entry }
+  }
+
+  /** Returns the value that a `save` stores: with a new {@link REUSE_MARK} after a logout, and else with the current one. */
+  #marked({ argument, prefix }: Operation, stored: Entry | undefined, { version }: Dot): Uint8Array {
+    const current = prefix || (stored?.isEvictable === true ? String(this.decode(stored.value as Uint8Array)) : '')
+    const mark = stored?.isFinal === true ? REUSE_MARK + version : reuseMarkOf(current)
+    const text = mark && String(this.decode(argument as Uint8Array))
+    return text.startsWith('{') ? encodeValue(this.codec, mark + text) : (argument as Uint8Array)
   }
 
   #holds(

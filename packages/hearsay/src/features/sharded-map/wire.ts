@@ -16,6 +16,16 @@ export const MIN_TOMBSTONE_MS = 3_600_000
  * and then by the session's JSON.
  */
 export const GENERATION_MARK = 'hearsay:generation:'
+/**
+ * The owner puts this prefix, and a version, before a session that takes over the id of a destroyed one. A request that
+ * has loaded the destroyed session expects another prefix, and so cannot save it again.
+ */
+export const REUSE_MARK = 'hearsay:generation:#'
+
+/** Returns the {@link REUSE_MARK} of a stored session with its version, or an empty string. */
+export function reuseMarkOf(text: string): string {
+  return text.startsWith(REUSE_MARK) ? text.slice(0, text.indexOf('{')) : ''
+}
 
 /** The operations on one key. Those that are not methods of a map are described in README.md. */
 export const OPERATIONS = {

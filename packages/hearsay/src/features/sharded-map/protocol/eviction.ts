@@ -23,8 +23,9 @@ const SAMPLE = { size: 1024, share: 1 / 16 } as const
  * An entry is **oversized** above `bytes`, or above `multiple` times the smallest entry if that is more. For every
  * `step`th of that threshold beyond it, its idle time counts once more. At twice the threshold, a minute counts as an
  * hour. The median would not do for the smallest entry, because a client with many huge sessions decides the median.
+ * `minIdleMs` is added to every idle time, so that size also counts in a burst.
  */
-const OVERSIZED = { bytes: 16_384, multiple: 4, step: 64 } as const
+const OVERSIZED = { bytes: 16_384, multiple: 4, step: 64, minIdleMs: 1000 } as const
 /** One step of {@link Eviction.shrink} frees this share of `maxBytes`. */
 const SHRINK_SHARE = 1 / 500
 /** After this node has asked an entry's owner to evict the entry, it does not choose that entry again for this long. */
@@ -242,7 +243,7 @@ export function stalestFirst(sample: readonly Ranked[], now: number): (a: Ranked
   const smallest = sample.reduce((min, { size }) => Math.min(min, size), Infinity)
   const threshold = Math.max(OVERSIZED.bytes, OVERSIZED.multiple * smallest)
   const stalenessOf = ({ usedAt, size }: Ranked): number =>
-    (now - usedAt + 1) * (1 + OVERSIZED.step * Math.max(0, size / threshold - 1))
+    (now - usedAt + OVERSIZED.minIdleMs) * (1 + OVERSIZED.step * Math.max(0, size / threshold - 1))
   return (a, b) => stalenessOf(b) - stalenessOf(a)
 }
 
