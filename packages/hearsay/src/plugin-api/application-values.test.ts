@@ -66,6 +66,23 @@ describe('the structured codec', () => {
     ['an array with holes', new Array(2), [undefined, undefined]],
   ])('sends %s as data', (_, value, expected) => expect(roundTrip(value)).toStrictEqual(expected))
 
+  it.each([
+    ['two keys of a Map', new Map([1, 2].map((value) => [new URL('https://example.com'), value]))],
+    ['an object and a string in a Set', new Set([new URL('https://example.com'), 'https://example.com/'])],
+    ['a number and its box', new Set([0, Object(-0)])],
+    ['keys whose toJSON() returns such objects', new Set([1, 2].map(() => ({ toJSON: () => Object(true) })))],
+  ])('refuses %s that would become equal', (_, value) => {
+    expect(() => encodeStructured(value)).toThrow(expect.objectContaining({ code: 'ERR_NOT_PLAIN' }))
+  })
+
+  it('keeps keys that stay distinct, and equal values', () => {
+    const url = new URL('https://example.com')
+    const keys = [url, new URL('https://example.org'), new Price(), new Price()]
+    expect([...(roundTrip(new Map(keys.map((key) => [key, url]))) as Map<unknown, unknown>)]).toEqual(
+      keys.map((key) => [key.toJSON(), url.href]),
+    )
+  })
+
   it('keeps the type, message, stack, cause and fields of an error', () => {
     const error = Object.assign(new RangeError('too far', { cause: new Error('why') }), { code: 'E_FAR' })
     const { stackTraceLimit } = Error

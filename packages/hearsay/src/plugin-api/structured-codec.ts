@@ -135,8 +135,11 @@ export function decodeBounded(bytes: Uint8Array, max: DecodeLimits): unknown {
   return value
 }
 
-/** @param isExact - Whether to reject an object that would be decoded with another class. */
-function write(value: unknown, into: ByteWriter, nesting: number, isExact: boolean): void {
+/**
+ * @param isExact - Whether to reject an object that would be decoded with another class.
+ * @returns The value, or what was written in its place.
+ */
+function write(value: unknown, into: ByteWriter, nesting: number, isExact: boolean): unknown {
   if (nesting > MAX_NESTING) throw unsupported(`a value that is circular or nested over ${MAX_NESTING} levels deep`)
   if (typeof value === 'string') {
     into.byte(TYPES.text)
@@ -151,11 +154,12 @@ function write(value: unknown, into: ByteWriter, nesting: number, isExact: boole
     into.byte(TYPES.bigint)
     into.text(String(value))
   } else if (CONSTANTS.includes(value)) into.byte(CONSTANTS.indexOf(value))
-  else if (typeof value === 'object') writeObject(value as object, into, nesting + 1, isExact)
+  else if (typeof value === 'object') return writeObject(value as object, into, nesting + 1, isExact)
   else throw unsupported(`a ${typeof value}`)
+  return value
 }
 
-function writeObject(value: object, into: ByteWriter, nesting: number, isExact: boolean): void {
+function writeObject(value: object, into: ByteWriter, nesting: number, isExact: boolean): unknown {
   if (isPlainObject(value) && !Array.isArray(value) && !hasOwnToJson(value)) {
     into.byte(TYPES.object)
     writeProperties(value, Object.keys(value), into, nesting, isExact)
@@ -169,10 +173,11 @@ function writeObject(value: object, into: ByteWriter, nesting: number, isExact: 
   } else if (isBuiltIn(value, 'Map', Map.prototype, 'has'))
     writeItems(TYPES.map, [...value].flat(), into, nesting, isExact)
   else if (isBuiltIn(value, 'Set', Set.prototype, 'has')) writeItems(TYPES.set, [...value], into, nesting, isExact)
-  else writeInstance(value, into, nesting, isExact)
+  else return writeInstance(value, into, nesting, isExact)
+  return value
 }
 
-function writeInstance(value: object, into: ByteWriter, nesting: number, isExact: boolean): void {
+function writeInstance(value: object, into: ByteWriter, nesting: number, isExact: boolean): unknown {
   const tag = tagOf(value)
   const binary = BINARY_TYPES.findIndex(({ name }) => name === tag && name === value.constructor?.name)
   if (binary >= 0) {
@@ -189,7 +194,8 @@ function writeInstance(value: object, into: ByteWriter, nesting: number, isExact
     into.byte(TYPES.error)
     const hidden = ERROR_FIELDS.filter((name) => name in value && !isEnumerable(value, name))
     writeProperties(value, [...hidden, ...Object.keys(value)], into, nesting, false)
-  } else write(dataOf(value), into, nesting, false)
+  } else return write(dataOf(value), into, nesting, false)
+  return value
 }
 
 /** Returns what stands for an object whose class cannot be preserved. @throws {HearsayError} If data would be lost. */
@@ -296,10 +302,27 @@ function writeItems(
     throw new HearsayError('ERR_NOT_PLAIN', `${COLLISIONS}, which makes it very slow: use strings as its keys`)
   into.byte(type)
   into.integer(length)
+  if (type !== TYPES.array && !isExact) return writeEntries(items, type === TYPES.map ? 2 : 1, into, nesting)
   for (let i = 0; i < length; i++) {
     if (length > MAX_SPARSE_LENGTH && !(i in items))
       throw unsupported(`a sparse array of over ${MAX_SPARSE_LENGTH} items`)
     write(items[i], into, nesting, isExact)
+  }
+}
+
+/**
+ * Writes the items of a Map or a Set, and refuses keys that a reader would take for the same one.
+ * @param stride - 1 for keys, and 2 for keys that alternate with values.
+ */
+function writeEntries(items: readonly unknown[], stride: number, into: ByteWriter, nesting: number): void {
+  let keys: Set<unknown> | undefined
+  for (let i = 0; i < items.length; i++) {
+    const item = items[i]
+    const written = write(item, into, nesting, false)
+    if (i % stride !== 0 || Object.is(written, item) || (typeof written === 'object' && written !== null)) continue
+    keys ??= new Set(items.filter((_, index) => index % stride === 0))
+    if (keys.has(written)) throw unsupported('a Map or a Set with keys that become equal through toJSON()')
+    keys.add(written)
   }
 }
 
