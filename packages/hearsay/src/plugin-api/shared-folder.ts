@@ -102,20 +102,29 @@ async function mergeIdle(
 ): Promise<number> {
   let inUse = 0
   const ignore = (): void => {}
-  for (const copy of (await listCopies(disk, folder)).used) {
-    const storage = copy !== own && (await openUnlessBusy(disk, copy, ignore, () => inUse++))
-    if (!storage) continue
-    try {
-      if (!(await merge(storage))) continue
-      await storage.clear?.()
-      await (await disk.files.open(`${copy}/${EMPTY_FILE}`, 'w')).close()
-    } catch (error) {
-      throw fileError(error, copy)
-    } finally {
-      await storage.close?.()
+  const kept = new Set([own])
+  const emptied = new Set<string>()
+  // Meanwhile, a worker may move the content of a listed copy to one that was not listed.
+  for (;;) {
+    const copies = (await listCopies(disk, folder)).used.filter((copy) => !kept.has(copy))
+    if (copies.length === 0) return inUse
+    for (const copy of copies) {
+      const storage = await openUnlessBusy(disk, copy, ignore, () => inUse++)
+      try {
+        if (storage === undefined || !(await merge(storage))) kept.add(copy)
+        else {
+          await storage.clear?.()
+          await (await disk.files.open(`${copy}/${EMPTY_FILE}`, 'w')).close()
+          // A copy that a worker has taken since is visited again, but only once.
+          ;(emptied.has(copy) ? kept : emptied).add(copy)
+        }
+      } catch (error) {
+        throw fileError(error, copy)
+      } finally {
+        await storage?.close?.()
+      }
     }
   }
-  return inUse
 }
 
 function openUnlessBusy(

@@ -1,4 +1,5 @@
 import { HearsayError } from 'hearsay-common'
+import type { PeerId } from '../../core/env.ts'
 import { type LeaveOptions, type UnconfirmedState } from '../../node/leave.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { missingFindings, replicaCheck } from '../../plugin-api/ready.ts'
@@ -21,6 +22,8 @@ import { unconfirmedState } from './value-reports.ts'
  * hook will report its result too late.
  */
 const DISK_GRACE_MS = 400
+/** After this time, a worker that has not sent its state is asked again. */
+const FETCH_TIMEOUT_MS = 5000
 
 /** A shared replica of any type. */
 export type UntypedSharedReplica = Omit<SharedReplica<never, unknown>, 'type' | 'folder' | 'openHandle'> & {
@@ -196,8 +199,16 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
       isClosed: () => !this.isOpen,
       peers: () => this.#replicator.syncOf(this.#name)?.peers.live.map(({ id }) => id) ?? [],
       sync: () => this.#sync(),
+      fetch: (peer) => this.#fetchCopy(peer),
       merge: (other) => this.#mergeCopy(folder?.rowsOf(other)),
     })
+  }
+
+  #fetchCopy(peer: PeerId): Promise<boolean> {
+    const result = deferred<boolean>()
+    const cancel = this.#context.host.schedule(FETCH_TIMEOUT_MS, () => result.resolve(false))
+    this.#context.run(() => this.#replicator.syncOf(this.#name)?.fetch(peer, (hasCopy) => result.resolve(hasCopy)))
+    return result.promise.finally(cancel)
   }
 
   async #mergeCopy(rows: Iterable<Uint8Array> | undefined): Promise<boolean> {

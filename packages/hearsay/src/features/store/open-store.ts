@@ -1,5 +1,6 @@
 import { badOption, DecodeError, errorMessage, Fifo, HearsayError, sameBytes } from 'hearsay-common'
 import { Waiters } from 'hearsay-common/io'
+import type { PeerId } from '../../core/env.ts'
 import { InvariantViolation } from '../../core/invariant.ts'
 import type { RecordStorage, StorageWrite } from '../../core/record-storage.ts'
 import type { ClosableStorage } from '../../host/host.ts'
@@ -20,6 +21,7 @@ import { type EncodedRecord, hasValue } from './protocol/replica/record.ts'
 import { StoreError } from './protocol/replica/store-error.ts'
 import type { StoreReplica, StoreReplicaSetup } from './protocol/replica/store-replica.ts'
 import type { StoreMultiplexer } from './protocol/store-multiplexer.ts'
+import { hasStatus } from './protocol/store-peers.ts'
 import type { StoreDifference, StoredEntry, StoredWrite, StoredWriteOptions, WriteAckOptions } from './store-api.ts'
 import { encodedPolicies, storedEntry } from './store-codec.ts'
 import { comparisonInfo } from './store-info.ts'
@@ -132,6 +134,7 @@ export class OpenStore<T> {
       isClosed: () => this.#isClosed,
       peers: () => this.multiplexed.peers.live.map(({ id }) => id),
       sync: () => new Promise((resolve) => context.run(() => this.multiplexed.catchUp(resolve))),
+      fetch: (peer) => this.#fetchCopy(peer),
       merge: (other) => mergeCopy(this, storage as RecordStorage, other),
     })
     this.#reserve = reserve?.file
@@ -266,6 +269,12 @@ export class OpenStore<T> {
     if (this.replica.isComplete) return
     const { message, advice } = incompleteFinding(this.name)
     throw new HearsayError('ERR_NOT_CAUGHT_UP', `${message}. ${advice}`)
+  }
+
+  async #fetchCopy(id: PeerId): Promise<boolean> {
+    const found = await new Promise((resolve) => this.context.run(() => this.replica.compareWith(id, resolve)))
+    const peer = this.multiplexed.peers.get(id)
+    return found !== undefined && peer !== undefined && hasStatus(peer, 'durable') === true
   }
 
   /** Declares the replica complete, whatever its partition policy. @throws {HearsayError} `ERR_FILE` or `ERR_CLOSED`. */

@@ -78,6 +78,8 @@ export class ValueSync {
    * new request.
    */
   readonly #firstSequence: number
+  /** The calls of {@link fetch} that are in progress. */
+  readonly #fetches = new Map<PeerId, { readonly since: number; readonly onDone: (hasCopy: boolean) => void }>()
   #sequence: number
   #hash: number | undefined
   #rounds = 0
@@ -148,6 +150,24 @@ export class ValueSync {
     if (this.#beginExchange(peer) && !this.#expectsDelta(peer)) this.#requestDelta(peer, false)
   }
 
+  /**
+   * Fetches the state of a member that may not have the value open. `onDone` gets whether the state has arrived from a
+   * replica that has read its folder. It is not called if the member does not respond.
+   */
+  fetch(peer: PeerId, onDone: (hasCopy: boolean) => void): void {
+    this.#fetches.set(peer, { since: this.#sequence, onDone })
+    this.query(peer)
+  }
+
+  #stepFetch(id: PeerId, peer: ValuePeer | undefined): void {
+    const fetch = this.#fetches.get(id)
+    if (fetch === undefined || (peer !== undefined && peer.responded <= fetch.since)) return
+    const hasCopy = peer?.isSynced === true && (peer.isDurable || !peer.canTakeOver)
+    if (hasCopy && peer.problem === undefined && peer.pulled <= fetch.since) return this.pull(peer)
+    this.#fetches.delete(id)
+    fetch.onDone(hasCopy)
+  }
+
   /** Asks a member to lend a writer id. The flag `hasDraft` expresses that request. */
   requestWriterId(peer: PeerId): void {
     this.#sendSummary(peer, false, true)
@@ -177,7 +197,10 @@ export class ValueSync {
   }
 
   onMessage(from: PeerId, message: CrdtReplicatorMessage): void {
-    if (message.tag === CRDT_TAGS.notOpen) return this.peers.onNotOpen(from)
+    if (message.tag === CRDT_TAGS.notOpen) {
+      this.peers.onNotOpen(from)
+      return this.#stepFetch(from, undefined)
+    }
     const peer = this.peers.update(from, message)
     if (message.kind !== this.replica.kind) return this.#onOtherKind(peer, message)
     this.#hasSeenSyncedPeer ||= message.isSynced
@@ -189,6 +212,7 @@ export class ValueSync {
     }
     const problem = problemOf(handle, () => this.#reportForgery(this.#setup.ports.members.nameOf(from)))
     if (problem !== undefined) this.#reject(peer, problem)
+    this.#stepFetch(from, peer)
   }
 
   /** The hash of the summary. Equal states have equal hashes. */
