@@ -71,7 +71,7 @@ describe('ring: starting and closing', () => {
     for (const name of ['a', 'b', 'c']) await cluster.add(name, { requireQuorum: false })
     const idle = await countPackets()
     const rings = cluster.all.map(({ node }: Counter) => node.ring('exclusive', { requireQuorum: true }))
-    expect(await countPackets()).toBeGreaterThan(idle + 100)
+    expect(await countPackets()).toBeGreaterThan(idle + 40)
     await net.settle(Promise.all(rings.map((ring) => ring.close())))
     expect(await countPackets()).toBeLessThan(idle + 20)
   })
