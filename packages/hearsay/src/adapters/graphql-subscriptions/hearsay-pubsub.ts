@@ -276,6 +276,7 @@ export class HearsayPubSub<Events extends object = Record<string, unknown>>
  */
 function triggerName(trigger: unknown): string {
   if (typeof trigger === 'number' || typeof trigger === 'bigint') return String(trigger)
-  const id = typeof trigger === 'object' ? (trigger as { toString?: () => string } | null)?.toString?.() : undefined
+  const object: { toString?: () => string } | null = typeof trigger === 'object' ? trigger : null
+  const id = object?.toString?.()
   return id === undefined || id.startsWith('[object ') ? checkString('a trigger', trigger as string) : id
 }
