@@ -1,7 +1,7 @@
 # Build from the repository root: docker build --file deploy/Dockerfile --tag hearsay .
 
 # The compiled code and the dashboard are the same for every architecture.
-FROM --platform=$BUILDPLATFORM node:24-slim AS build
+FROM --platform=$BUILDPLATFORM node:26-slim AS build
 WORKDIR /build
 COPY .npmrc package.json package-lock.json tsconfig.json tsconfig.dist.json ./
 COPY packages packages
@@ -11,14 +11,14 @@ RUN npm run build \
  && rm -rf node_modules packages/*/node_modules
 
 # The dependencies are not: LMDB has a native module. "npm ci" also installs the optional Kubernetes client.
-FROM node:24-slim AS install
+FROM node:26-slim AS install
 WORKDIR /build
 COPY --from=build /build .
 RUN npm ci --omit=dev --ignore-scripts --workspace hearsay-agent \
  && node --eval "import('@kubernetes/client-node'); import('lmdb')" \
  && rm -r packages/common packages/lab packages/web
 
-FROM node:24-slim
+FROM node:26-slim
 # The release workflow adds the version, the source and the revision.
 LABEL org.opencontainers.image.title="hearsay" \
       org.opencontainers.image.description="The hearsay agent: cluster membership and service discovery without servers" \

@@ -29,16 +29,12 @@ const COMPLETIONS = {
 const UNUSED_FILE = /\.(?:[cm]?ts|map|c|cpp|h|musl\.node)$/
 
 /**
- * Until the agent has installed its signal handlers, SIGUSR1 would open Node.js's inspector. Before Node.js 22.14, the
- * inspector gets an address that no host has, and does not reveal its secret path over HTTP.
+ * The launcher follows a symbolic link to itself. `exec` keeps the process id, so signals reach the agent. Without the
+ * flag, SIGUSR1 would open Node.js's inspector until the agent has installed its signal handlers.
  */
-const NODE_FLAGS = process.allowedNodeEnvironmentFlags.has('--disable-sigusr1')
-  ? '--disable-sigusr1 '
-  : '--inspect-port=192.0.2.0:0 --inspect-publish-uid=stderr '
-/** The launcher follows a symbolic link to itself. `exec` keeps the process id, so signals reach the agent. */
 const LAUNCHER = `#!/bin/sh
 lib=$(dirname "$(readlink -f "$0")")/../lib/hearsay
-exec "$lib/hearsay" ${NODE_FLAGS}"$lib/node_modules/hearsay-agent/dist/main.js" "$@"
+exec "$lib/hearsay" --disable-sigusr1 "$lib/node_modules/hearsay-agent/dist/main.js" "$@"
 `
 
 /** Writes the archive, the Debian package and their checksums to a folder. */

@@ -26,7 +26,7 @@ jobs:
           fetch-depth: 0 # the check `upgrade` builds the previous version
       - uses: actions/setup-node@v4
         with:
-          node-version: '24'
+          node-version: '26'
       # The interop tests fetch Consul and Nomad from conda-forge.
       - uses: mamba-org/setup-micromamba@v2
       # The packages are tested in a Debian root.

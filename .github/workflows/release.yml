@@ -17,7 +17,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: '24'
+          node-version: '26'
       - run: node tools/release.mjs check "$GITHUB_REF_NAME"
       - run: npm run build
       - run: node tools/release.mjs pack "$RUNNER_TEMP/release"
@@ -49,7 +49,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: '24'
+          node-version: '26'
       - run: npm run package
         timeout-minutes: 15
       - run: sudo apt-get install --yes ./dist/*.deb && /usr/bin/hearsay up --seconds 5
@@ -66,15 +66,11 @@ jobs:
     needs: pack
     runs-on: ubuntu-latest
     timeout-minutes: 20
-    strategy:
-      fail-fast: false
-      matrix:
-        node: ['20.19', '22', '24', '26']
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: ${{ matrix.node }}
+          node-version: '26'
       - run: npm test
 
   # The installed packages, and the safety of data. The workflow `nightly` runs all other checks.
@@ -92,8 +88,8 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: '24'
-      # The checks fetch Redis and other versions of Node.js from conda-forge.
+          node-version: '26'
+      # The checks fetch Redis from conda-forge.
       - uses: mamba-org/setup-micromamba@v2
       # The network namespaces need root.
       - run: sudo --preserve-env env "PATH=$PATH" npm run verify -- ${{ matrix.check }}
@@ -113,7 +109,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: '24' # trusted publishing needs npm 11.5.1
+          node-version: '26'
       - uses: actions/download-artifact@v4
         with:
           name: release

@@ -23,13 +23,11 @@ jobs:
       fail-fast: false
       matrix:
         suite: ['test', 'test:full', 'test:interop']
-        # A pull request runs only the oldest and the newest supported version.
-        node: ${{ fromJSON(github.event_name == 'pull_request' && '["20.19", "26"]' || '["20.19", "22", "24", "26"]') }}
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: ${{ matrix.node }}
+          node-version: '26'
       # The interop tests fetch Consul and Nomad from conda-forge.
       - if: matrix.suite == 'test:interop'
         uses: mamba-org/setup-micromamba@v2
@@ -48,9 +46,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: '22'
-      # The check fetches three versions of Node from conda-forge.
-      - uses: mamba-org/setup-micromamba@v2
+          node-version: '26'
       - run: npm run verify -- consumer
   other-systems:
     if: github.event_name != 'pull_request'
@@ -71,7 +67,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: '22'
+          node-version: '26'
       - run: npm start -- --nodes 3 --seconds 20 --json | grep '"type":"all-alive"'
         timeout-minutes: 10
       - run: npm test
@@ -92,5 +88,5 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: '22'
+          node-version: '26'
       - run: npm audit --omit=dev

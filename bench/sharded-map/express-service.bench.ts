@@ -1,5 +1,5 @@
 /**
- * `npm run bench -- express-service [--processes N]… [--rate PER_SECOND]… [--delay MS] [--node MAJOR] [--rounds N]
+ * `npm run bench -- express-service [--processes N]… [--rate PER_SECOND]… [--delay MS] [--rounds N]
  * [--warm-up REQUESTS] [SYSTEM…]`: whole requests of an Express service with a rate limit and a session. They go to the processes
  * in turn, and one in ten changes its session. The rival is one unencrypted Redis with connect-redis and rate-limit-redis, and
  * its CPU counts too. `--delay` adds a one-way delay between the servers, and to Redis. It takes about 15 minutes.
@@ -124,7 +124,6 @@ const { values, positionals } = parseArgs({
     processes: { type: 'string', multiple: true, default: ['3'] },
     rate: { type: 'string', multiple: true, default: ['100', '500'] },
     delay: { type: 'string', default: '0' },
-    node: { type: 'string' },
     rounds: { type: 'string', default: '5' },
     'warm-up': { type: 'string', default: '120000' },
   },

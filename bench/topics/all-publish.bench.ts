@@ -5,10 +5,10 @@ import { allPublish, RIVALS } from './brokers/all-publish.ts'
 import { compare, describeResults, installed, integers } from './brokers/compare.ts'
 
 /**
- * `npm run bench -- all-publish [--processes N]… [--bytes N]… [--rate PER_SECOND]… [--delay MS] [--node MAJOR]
+ * `npm run bench -- all-publish [--processes N]… [--bytes N]… [--rate PER_SECOND]… [--delay MS]
  * [--rounds N] [--seconds N] [--warm-up SECONDS] [RIVAL…]`: compares encrypted topics with Redis pub/sub, Redis Streams
  * over TLS, NATS and a bare encrypted mesh. Every process publishes single messages, and receives those of all others.
- * `--delay` adds a one-way delay between all processes, and `--node` runs them on that version from conda-forge. It takes
+ * `--delay` adds a one-way delay between all processes. It takes
  * eight minutes.
  */
 const { values, positionals } = parseArgs({
@@ -18,7 +18,6 @@ const { values, positionals } = parseArgs({
     bytes: { type: 'string', multiple: true, default: ['1024'] },
     rate: { type: 'string', multiple: true, default: ['20', '100'] },
     delay: { type: 'string', default: '0' },
-    node: { type: 'string' },
     rounds: { type: 'string', default: '5' },
     seconds: { type: 'string', default: '4' },
     'warm-up': { type: 'string', default: '60' },

@@ -1,4 +1,4 @@
-FROM node:24-slim AS build
+FROM node:26-slim AS build
 WORKDIR /app
 COPY package*.json ./
 # The tarballs of hearsay, if it was installed from a clone.
@@ -7,7 +7,7 @@ RUN npm install --ignore-scripts
 COPY tsconfig.json *.ts ./
 RUN npm run build && npm prune --omit=dev
 
-FROM node:24-slim
+FROM node:26-slim
 ENV NODE_ENV=production
 WORKDIR /app
 COPY --from=build /app/node_modules node_modules

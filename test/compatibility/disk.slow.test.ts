@@ -16,7 +16,17 @@ import { parseReplayFile } from '../../packages/lab/src/sim/replay-file.ts'
 import { createDataNode } from '../support/data-node.ts'
 import type { Pair } from '../support/kv-agents.ts'
 import { waitUntil } from '../support/wait-until.ts'
-import { call, NEXT_KEY, openMailbox, REPLAY, startAgent, startNode, UNSAFE_STORE, WEEK_MS } from './disk.ts'
+import {
+  call,
+  NEXT_KEY,
+  openMailbox,
+  REPLAY,
+  startAgent,
+  startAlertmanager,
+  startNode,
+  UNSAFE_STORE,
+  WEEK_MS,
+} from './disk.ts'
 import { CLUSTER_KEY, fixtureFolder, readFixture, recordedVersions } from './fixtures.ts'
 import type { Identities } from './identities.ts'
 import { SAMPLE_VALUES } from './values.ts'
@@ -211,6 +221,14 @@ it.for(recordedVersions().filter((version) => version !== '0.6.0'))(
     await hits.ready()
     expect([(await node.store('config')).get('color')?.text, hits.value.value]).toEqual(['blue', 3])
     expect((await node.strongStore.read({ prefix: '' })).entries).toMatchObject([{ key: 'leader' }])
+  },
+)
+
+it.for(recordedVersions().filter((version) => version !== '0.6.0'))(
+  'the data directory of %s has its silence',
+  async (version) => {
+    await using node = await startAlertmanager(unpackDataDir(version, 'alertmanager'))
+    expect(node.alertmanager.silences()).toMatchObject([{ id: 'upgrade' }])
   },
 )
 

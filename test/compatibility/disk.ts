@@ -1,11 +1,13 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type Mailbox, mailbox } from 'hearsay-extras'
+import { alertmanager } from 'hearsay-extras/alertmanager'
 import { type Agent, createAgent } from '../../packages/agent/src/index.ts'
 import { createNode, createRevocation, GCounter } from '../../packages/hearsay/src/index.ts'
 import { embeddedStore, shardedMap } from '../../packages/hearsay/src/plugins.ts'
 import { createReplayFile, type ReplayFile, stringifyReplayFile } from '../../packages/lab/src/sim/replay-file.ts'
 import { createDataNode, type DataNode } from '../support/data-node.ts'
+import { silenceData } from '../support/silence-part.ts'
 import { waitUntil } from '../support/wait-until.ts'
 import { CLUSTER_KEY } from './fixtures.ts'
 import type { Identities } from './identities.ts'
@@ -76,6 +78,7 @@ export async function recordDisk(root: string, identities: Identities): Promise<
   await recordSnapshot(join(root, 'snapshot'))
   await recordMap(join(root, 'map'))
   await recordReplicas(join(root, 'replicas'))
+  await recordSilence(join(root, 'alertmanager'))
   await recordAgent(join(root, 'agent'), identities)
   await recordStrongAgent(join(root, 'strong-agent'), identities)
   writeFileSync(join(root, 'time.json'), `${Date.now()}\n`)
@@ -115,7 +118,7 @@ async function recordMap(dataDir: string): Promise<void> {
 }
 
 /** Writes a store, a CRDT and the embedded strong store where a data directory keeps them. */
-export async function recordReplicas(dataDir: string): Promise<void> {
+async function recordReplicas(dataDir: string): Promise<void> {
   const plugins = [embeddedStore({ server: 'a' })]
   await using node = await createDataNode({ name: 'a', dataDir, key: CLUSTER_KEY, plugins })
   await (await node.store('config')).set('color', 'blue')
@@ -123,6 +126,17 @@ export async function recordReplicas(dataDir: string): Promise<void> {
   hits.value.add(3)
   await hits.flush()
   await node.strongStore.transact({ operations: [{ type: 'put', key: 'leader', value: Uint8Array.of(1) }] })
+}
+
+/** Starts a node that keeps Alertmanager's state in a data directory. */
+export function startAlertmanager(dataDir: string): Promise<DataNode<[ReturnType<typeof alertmanager>]>> {
+  return createDataNode({ name: 'a', ...LOCAL, dataDir, dialect: 'alertmanager', plugins: [alertmanager()] })
+}
+
+/** Writes the file `.alertmanager`, with one silence. */
+async function recordSilence(dataDir: string): Promise<void> {
+  await using node = await startAlertmanager(dataDir)
+  node.alertmanager.share({ key: 'sil', data: silenceData({ id: 'upgrade', updatedAt: 5 }) })
 }
 
 async function recordSnapshot(folder: string): Promise<void> {

@@ -42,7 +42,7 @@ beforeAll(async () => {
     outdir: folder,
     outExtension: { '.js': '.mjs' },
     format: 'esm',
-    target: 'node20',
+    target: 'node26',
     tsconfigRaw: {},
   })
 })

@@ -66,7 +66,7 @@ async function run(block: Block): Promise<ProgramResult> {
       packages: 'external',
       alias: { 'hearsay-common': inProject('packages/common/src') },
       format: 'esm',
-      target: 'node20',
+      target: 'node26',
       tsconfigRaw: {},
     })
     const { host } = await (postgres ??= PostgresServer.start()) // its Unix socket is reachable from every machine

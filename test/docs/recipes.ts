@@ -33,7 +33,7 @@ export const NEST_TSCONFIG: object = {
     skipLibCheck: true,
     strict: true,
     module: 'nodenext',
-    target: 'es2023',
+    target: 'es2025',
     outDir: 'dist',
   },
 }

@@ -124,7 +124,7 @@ describe('another program at the address of a seed', () => {
   async function listen(respond: (request: Buffer) => Uint8Array | string): Promise<string> {
     const address = await freeAddress()
     const server = createServer((socket) =>
-      socket.on('error', () => {}).on('data', (data) => socket.write(respond(data))),
+      socket.on('error', () => {}).on('data', (data: Buffer) => socket.write(respond(data))),
     )
     onTestFinished(() => void server.close())
     await new Promise<void>((resolve) => server.listen(Number(address.split(':')[1]), '127.0.0.1', resolve))

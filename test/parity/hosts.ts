@@ -1,7 +1,6 @@
 import { copyFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
-import { delimiter, dirname, join } from 'node:path'
-import { installNode } from '../support/peers.ts'
+import { join } from 'node:path'
 import { inProject } from '../support/project.ts'
 import { runProgram } from '../support/run-program.ts'
 
@@ -18,7 +17,7 @@ export const FLEXIBLE_VERSIONS: readonly string[] = [
   '10.0.1',
 ]
 
-/** A project with the other major versions of Keyv and the limiters. Keyv 6 needs a newer Node.js than the repository. */
+/** A project with the other major versions of Keyv and the limiters. */
 export const HOSTS: string = inProject('.peers/hosts')
 
 const MANIFEST = JSON.stringify({
@@ -37,22 +36,18 @@ const MANIFEST = JSON.stringify({
   },
 })
 
-/** Installs {@link HOSTS}, unless it is up to date. Returns the path of a Node.js that can run all of its packages. */
-export async function installHosts(): Promise<string> {
-  const node = await installNode(24, AbortSignal.timeout(600_000))
+/** Installs {@link HOSTS}, unless it is up to date. */
+export async function installHosts(): Promise<void> {
   const stamp = join(HOSTS, 'installed.json')
-  if (existsSync(stamp) && readFileSync(stamp, 'utf8') === MANIFEST) return node
+  if (existsSync(stamp) && readFileSync(stamp, 'utf8') === MANIFEST) return
   mkdirSync(HOSTS, { recursive: true })
   writeFileSync(join(HOSTS, 'package.json'), MANIFEST)
   copyFileSync(inProject('.npmrc'), join(HOSTS, '.npmrc'))
-  const env = { PATH: dirname(node) + delimiter + process.env['PATH'] }
   const { code, stderr } = await runProgram('npm', ['install', '--legacy-peer-deps', '--prefix', HOSTS], {
     cwd: HOSTS,
-    env,
   })
   if (code !== 0) throw new Error(`could not install the host libraries: ${stderr.slice(-1000)}`)
   writeFileSync(stamp, MANIFEST)
-  return node
 }
 
 /** Loads a package of {@link HOSTS}. */

@@ -1,4 +1,4 @@
-/** Compares the adapter under Keyv 6, which needs a newer Node.js. Arguments: a seed, and the URL of Redis if it is the original. */
+/** Compares the adapter under Keyv 6. Arguments: a seed, and the URL of Redis if it is the original. */
 import { serialize } from 'node:v8'
 import { loadHost } from './hosts.ts'
 import { generateKeyv, type KeyvHost } from './keyv-operations.ts'

@@ -13,7 +13,8 @@ async function evaluate(script: string): Promise<unknown> {
     const map = (await net.createNode()).shardedMap('keyv')
     const open = (options) => new Keyv(new KeyvStore(map), options)
     console.log(JSON.stringify(await net.settle((async () => { ${script} })())))`
-  const { stdout, stderr } = await runProgram(await installHosts(), ['--input-type=module', '-e', program], {
+  await installHosts()
+  const { stdout, stderr } = await runProgram(process.execPath, ['--input-type=module', '-e', program], {
     cwd: HOSTS,
   })
   expect(stdout, stderr).not.toBe('')

@@ -4,7 +4,7 @@ import { Keyv } from 'keyv'
 import { HOUR } from '../simulation/whole-node/plan.ts'
 import { builtScript } from '../support/project.ts'
 import { runProgram } from '../support/run-program.ts'
-import { installHosts, loadHost } from './hosts.ts'
+import { loadHost } from './hosts.ts'
 import { generateKeyv, type KeyvHost } from './keyv-operations.ts'
 import { mapParity } from './map-run.ts'
 import type { Parity, Step } from './parity.ts'
@@ -35,13 +35,13 @@ const IN_REDIS = [
 function keyv6(original: string, usesRedis: boolean): Parity {
   return {
     name: `keyv 6 against ${original}`,
-    needsRedis: true, // so that `npm test` does not install another Node.js
+    needsRedis: true, // so that `npm test` installs nothing
     differences: usesRedis
       ? ['clear() without a namespace also deletes its keys that contain "::", as in memory.']
       : [],
     async run(seed, redisUrl) {
       const args = [builtScript('test/parity/keyv-6-process.js'), String(seed), usesRedis ? redisUrl : '']
-      const { code, stdout, stderr } = await runProgram(await installHosts(), args)
+      const { code, stdout, stderr } = await runProgram(process.execPath, args)
       if (code !== 0) throw new Error(stderr)
       return deserialize(Buffer.from(stdout, 'base64')) as Step[]
     },

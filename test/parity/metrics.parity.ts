@@ -1,5 +1,5 @@
 import type { Meter } from '@opentelemetry/api'
-import * as sdk2 from '@opentelemetry/sdk-metrics'
+import * as sdk3 from '@opentelemetry/sdk-metrics'
 import { type Metric, registerMetrics } from 'hearsay/prom-client'
 import { observeMetrics } from 'hearsay/unstable/admin'
 import { DurationHistogram } from 'hearsay-common'
@@ -7,6 +7,7 @@ import * as prom15 from 'prom-client'
 import prom13 from 'prom-client-13'
 import prom14 from 'prom-client-14'
 import * as sdk1 from 'sdk-metrics-1'
+import * as sdk2 from 'sdk-metrics-2'
 import { chooser } from './choose.ts'
 import type { Parity, Step } from './parity.ts'
 
@@ -119,7 +120,7 @@ function promClient(library: typeof prom15, metrics: Metric[], isOpenMetrics: bo
   }
 }
 
-function openTelemetry(sdk: typeof sdk2, metrics: Metric[], temporality: 'CUMULATIVE' | 'DELTA'): Host {
+function openTelemetry(sdk: typeof sdk3, metrics: Metric[], temporality: 'CUMULATIVE' | 'DELTA'): Host {
   class Reader extends sdk.MetricReader {
     protected async onForceFlush(): Promise<void> {}
     protected async onShutdown(): Promise<void> {}
@@ -132,7 +133,7 @@ function openTelemetry(sdk: typeof sdk2, metrics: Metric[], temporality: 'CUMULA
         .flatMap((scope) => scope.metrics)
         .flatMap(({ descriptor, dataPointType, dataPoints }) =>
           dataPoints.map(({ attributes, value }) => {
-            const { buckets, count, sum } = value as sdk2.Histogram
+            const { buckets, count, sum } = value as sdk3.Histogram
             const data = typeof value === 'number' ? value : [buckets, count, sum?.toFixed(5)]
             return JSON.stringify([descriptor, dataPointType, attributes, data])
           }),
@@ -179,7 +180,7 @@ export const parities: Parity[] = [
       },
     }),
   ),
-  ...Object.entries({ 1: sdk1, 2: sdk2 }).map(
+  ...Object.entries({ 1: sdk1, 2: sdk2, 3: sdk3 }).map(
     ([major, sdk]): Parity => ({
       name: `OpenTelemetry with SDK ${major} against its own instruments`,
       needsRedis: false,

@@ -7,9 +7,6 @@ interface Manifest {
   readonly peerDependencies?: Record<string, string>
 }
 
-/** Majors that cannot be installed here, because they need a newer Node.js than the oldest supported one. */
-const NEEDS_NODE_22 = ['@kubernetes/client-node 2']
-
 const read = (path: string): unknown => JSON.parse(readFileSync(inProject(path), 'utf8'))
 const peers = readdirSync(inProject('packages'))
   .flatMap((folder) => Object.entries((read(`packages/${folder}/package.json`) as Manifest).peerDependencies ?? {}))
@@ -31,7 +28,5 @@ function majorsOf(range: string): number[] {
 it.each(peers)('admits only majors of %s that are installed for the tests: %s', (name, range) => {
   const majors = majorsOf(range).map((major) => `${name} ${major}`)
   expect(majors).not.toEqual([])
-  expect(
-    majors.filter((major) => !tested.some((one) => one.startsWith(`${major}.`)) && !NEEDS_NODE_22.includes(major)),
-  ).toEqual([])
+  expect(majors.filter((major) => !tested.some((one) => one.startsWith(`${major}.`)))).toEqual([])
 })

@@ -58,10 +58,8 @@ describe('the release workflow', () => {
   const release = jobsOf('release')
   const nightly = jobsOf('nightly')
 
-  it('publishes only after the tests on each Node.js, and the checks that CONTRIBUTING.md lists', () => {
+  it('publishes only after the tests, and the checks that CONTRIBUTING.md lists', () => {
     expect(release['npm']?.needs).toEqual(['package', 'test', 'checks'])
-    const versions = JSON.stringify(release['test']?.strategy?.matrix.node).replaceAll(',', ', ')
-    expect(jobsOf('test')['test']?.strategy?.matrix.node).toContain(versions)
     const documented = /^\* The checks .*/m.exec(CONTRIBUTING)?.[0].match(/(?<=`)[a-z-]+(?=`)/g)
     expect(release['checks']?.strategy?.matrix.check).toEqual(documented)
     expect(listChecks().map(({ name }) => name)).toEqual(expect.arrayContaining(documented ?? []))

@@ -2,7 +2,6 @@ import { execFileSync } from 'node:child_process'
 import { accessSync, constants, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, delimiter, dirname, join } from 'node:path'
 import { inProject } from './project.ts'
-import { runProgram } from './run-program.ts'
 
 const DEBIAN_PEERS = [
   'serf',
@@ -149,21 +148,6 @@ export function libraryPath(root: string): string {
   const multiarch = folders.flatMap(listFolder).filter((folder) => folder.includes('-linux-'))
   const pulseAudio = multiarch.map((folder) => join(folder, 'pulseaudio')) // found by an absolute path when installed
   return [...folders, ...multiarch, ...pulseAudio].join(delimiter)
-}
-
-/**
- * Fetches a major version of Node from conda-forge into `.peers`, unless it is there already.
- * @returns The path of the binary.
- * @throws Error if the download fails.
- */
-export async function installNode(major: number, signal: AbortSignal): Promise<string> {
-  const folder = join(PEERS_DIRECTORY, `nodejs-${major}`)
-  const binary = join(folder, 'bin/node')
-  if (isExecutable(binary)) return binary
-  const args = condaArguments(folder, [`nodejs=${major}`])
-  const { code, stderr } = await runProgram('micromamba', args, { timeoutMs: DOWNLOAD_TIMEOUT_MS, signal })
-  if (code !== 0) throw new Error(`could not fetch Node ${major}: ${stderr.slice(-1000)}`)
-  return binary
 }
 
 function fetchFromDebian(names: readonly PeerProgram[]): void {

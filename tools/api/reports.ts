@@ -77,7 +77,7 @@ function extract(entries: readonly EntryPoint[]): string[][] {
 function configure({ folder, declarations }: EntryPoint, files: readonly string[], scratch: string): ExtractorConfig {
   const compilerOptions = {
     module: 'nodenext',
-    lib: ['es2023', 'esnext.disposable'],
+    lib: ['esnext'],
     types: ['node'],
     strict: true,
     skipLibCheck: true,

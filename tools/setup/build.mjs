@@ -28,6 +28,8 @@ const COMMON = 'hearsay-common'
 const ERROR_CLASSES = at('packages/common/src/error-classes.ts')
 /** Bundled into the libraries, which need only this small part of a package of 2 MB. */
 const PROTOBUF_WIRE = '@bufbuild/protobuf/wire'
+/** The library also runs in browsers, and passes through its users' bundlers, so `using` is compiled away. */
+const TARGET = 'es2025'
 const HASHES = '@noble/hashes'
 /** Bundled into the programs, which use a tenth of it. The rest would stay in their memory. */
 const VALIBOT = 'valibot'
@@ -205,15 +207,12 @@ async function bundle(packageName, input, output) {
       .match(/(?<=^export class )\w+/gm)
       .join(', ')} } from 'hearsay/core'`
   }
-  // the variant for Node.js imports node:crypto, which a browser lacks
-  const resolve = { alias: { [`${HASHES}/crypto`]: at('node_modules', HASHES, 'esm/crypto.js') } }
   await emit(
     {
       input,
       external: (id) => !isBundled(id) && isPackage(id),
-      resolve,
       ...(output.format === 'cjs' && {
-        transform: { target: 'node20', define: { 'import.meta.resolve': 'undefined' } },
+        transform: { target: TARGET, define: { 'import.meta.resolve': 'undefined' } },
       }),
       plugins: [{ name: COMMON, resolveId, load }, ASCII_ONLY],
       experimental: { attachDebugInfo: 'none' },
@@ -260,7 +259,7 @@ async function emit(input, output) {
     cwd: ROOT,
     platform: 'node',
     tsconfig: false,
-    transform: { target: 'node20' },
+    transform: { target: TARGET },
     checks: { pluginTimings: false },
     ...input,
   })

@@ -27,7 +27,7 @@ export interface Plan {
 export type Results = ReadonlyMap<ClientName, readonly Measurement[]>
 
 /** The metrics, with their units. */
-export const METRICS: Readonly<Record<keyof Measurement, string>> = {
+const METRICS: Readonly<Record<keyof Measurement, string>> = {
   cpu: 'CPU per delivery, µs',
   p50: 'median latency, ms',
   p99: 'p99 latency, ms',

@@ -1,7 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { randomInt, Rng } from 'hearsay-common'
 import { quantile } from '../../../packages/lab/src/experiments/measure.ts'
-import { providePromiseMethods } from '../../../test/interop/gossipsub/promise-methods.ts'
 import { heapInUse } from '../../../test/support/heap.ts'
 import { residentMiB } from '../../support/process-cost.ts'
 import type { Contestant, ContestantName, StartContestant } from './contestant.ts'
@@ -31,7 +30,6 @@ export interface LoadStats {
 const IMPORTERS: Readonly<Record<ContestantName, () => Promise<StartContestant>>> = {
   hearsay: async () => (await import('./hearsay.ts')).startHearsay,
   async libp2p() {
-    providePromiseMethods()
     return (await import('./libp2p.ts')).startLibp2p
   },
   'hearsay-strict': async () => signing((await import('./hearsay.ts')).startHearsay),

@@ -10,7 +10,7 @@ export const WAIT_MS = { exit: 1000, silence: 8000 } as const
 /** After this time, a member without a quorum knows it. */
 export const VERDICT_MS: number = 12 * SECOND
 /** Matches the error of a member that misses some voters. */
-export const MISSING: RegExp = /no quorum.*hearsay take-over/
+const MISSING: RegExp = /no quorum.*hearsay take-over/
 
 const REQUEST_INTERVAL_MS = 100
 const PROMPT_MS = 100

@@ -1,7 +1,10 @@
 import { createRequire } from 'node:module'
 import type { AddressInfo } from 'node:net'
 import { HttpInstrumentation } from '@opentelemetry/instrumentation-http'
-import { api, NodeSDK, tracing } from '@opentelemetry/sdk-node'
+import * as api from '@opentelemetry/api'
+import { ExportResultCode } from '@opentelemetry/core'
+import { NodeSDK } from '@opentelemetry/sdk-node'
+import * as tracing from '@opentelemetry/sdk-trace'
 import { createNode } from 'hearsay'
 import { forwardToOwner } from 'hearsay/http'
 import { openTelemetry } from 'hearsay/opentelemetry'
@@ -17,13 +20,13 @@ const exporter: tracing.SpanExporter = {
       const place = { traceId, spanId, parent: span.parentSpanContext?.spanId, state: traceState?.serialize() }
       print({ label: `${name}: ${api.SpanKind[span.kind]} ${span.name}`, ...place })
     }
-    done({ code: 0 })
+    done({ code: ExportResultCode.SUCCESS })
   },
   shutdown: async () => {},
 }
 new NodeSDK({
   autoDetectResources: false,
-  spanProcessors: [new tracing.SimpleSpanProcessor(exporter)],
+  spanProcessors: [new tracing.SimpleSpanProcessor({ exporter })],
   metricReaders: [],
   logRecordProcessors: [],
   instrumentations: [new HttpInstrumentation({ disableOutgoingRequestInstrumentation: true })],

@@ -1,6 +1,5 @@
 import type { GossipSub as TheirGossipSub } from '@libp2p/gossipsub'
 import type { Libp2p } from 'libp2p'
-import { providePromiseMethods } from './promise-methods.ts'
 
 /** A libp2p node with libp2p's own GossipSub. */
 export type GossipHost = Libp2p<{ pubsub: TheirGossipSub }>
@@ -26,9 +25,7 @@ const TIMEOUTS = {
   inboundStreamProtocolNegotiationTimeout: 60_000,
 }
 
-/** Imports libp2p after polyfilling the Node.js 22 methods that it needs. */
 async function hostParts(): Promise<{ start: (seed: Uint8Array, services: object) => Promise<Libp2p> }> {
-  providePromiseMethods()
   const [{ createLibp2p }, { tcp }, { noise }, { yamux }, { identify }, { generateKeyPairFromSeed }] =
     await Promise.all([
       import('libp2p'),

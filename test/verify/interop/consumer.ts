@@ -3,12 +3,10 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { pack, Project } from '../../release/consumer/npm-project.ts'
 import { generateWrappers } from '../../release/consumer/wrappers.ts'
-import { installNode } from '../../support/peers.ts'
 import { inProject } from '../../support/project.ts'
 import type { Check, Report } from '../check.ts'
 
-const NODE_MAJORS = [20, 22, 24, 26]
-const TOOLS = ['typescript@5.9.3', '@types/node@20.19.43', 'jest@30.2.0']
+const TOOLS = ['typescript@5.9.3', '@types/node@26.6.11', 'jest@30.2.0']
 const RUNTIMES = ['bun@1.5.0', 'deno@2.9.6']
 /** Those in the documentation, and `run`, with which a test signals itself. */
 const DENO_PERMISSIONS = ['net', 'env', 'sys', 'read', 'write', 'ffi', 'run'].map((name) => `--allow-${name}`)
@@ -50,31 +48,25 @@ export async function members(): Promise<readonly Member[]> {
 /** Installs the packed packages into empty projects outside the repository, and uses them as an application would. */
 export const check: Check = {
   name: 'consumer',
-  title:
-    'the packed packages install on Node 20, 22, 24 and 26, and work with import, require, TypeScript 5, Jest, esbuild, Bun and Deno',
+  title: 'the packed packages install, and work with import, require, TypeScript 5, Jest, esbuild, Bun and Deno',
   smallTimeoutMs: 600_000,
   async run(_size, report, signal) {
     const root = mkdtempSync(join(tmpdir(), 'hearsay-consumer-'))
     try {
       const tarballs = await pack(['hearsay', 'extras', 'agent', 'lab'], join(root, 'tarballs'), report, signal)
-      for (const major of NODE_MAJORS) {
-        const node = await installNode(major, signal)
-        const project = (name: string): Project =>
-          new Project(join(root, `node-${major}-${name}`), node, report, signal)
-        await checkLibrary(project('library'), tarballs, major, report)
-        await checkPrograms(project('programs'), tarballs)
-      }
+      const project = (name: string): Project => new Project(join(root, name), process.execPath, report, signal)
+      await checkLibrary(project('library'), tarballs, report)
+      await checkPrograms(project('programs'), tarballs)
     } finally {
       rmSync(root, { recursive: true, force: true })
     }
   },
 }
 
-async function checkLibrary(project: Project, tarballs: string[], major: number, report: Report): Promise<void> {
+async function checkLibrary(project: Project, tarballs: string[], report: Report): Promise<void> {
   const [library = '', extras = ''] = tarballs
-  await project.expectOutput(new RegExp(`^v${major}\\.`), 'node', '--version')
   await project.install(library)
-  if (major === NODE_MAJORS[0]) checkInstallation(join(project.folder, 'node_modules'), report)
+  checkInstallation(join(project.folder, 'node_modules'), report)
   await project.install(extras)
   cpSync(inProject('test/release/consumer/project'), project.folder, { recursive: true })
 
@@ -92,11 +84,11 @@ async function checkLibrary(project: Project, tarballs: string[], major: number,
   await project.install(...TOOLS, ...OPTIONAL_PEERS)
   await project.expectOutput(/^done\n$/, 'node', 'optional-peers.mjs')
   await checkTypes(project, { 'types.mts': TYPED_PROGRAM, 'types.cts': TYPED_PROGRAM })
-  for (const [specifier, text] of major === NODE_MAJORS[0] ? generateWrappers() : [])
+  for (const [specifier, text] of generateWrappers())
     if (WITHOUT_PEERS.test(specifier)) await checkTypes(project, { 'types.mts': text })
   await project.expectOutput(/"openHandles":\[\]/, 'jest', '--detectOpenHandles', '--json')
-  if (major === NODE_MAJORS[0]) await checkRuntimes(project)
-  else await project.expectOutput(/^ok$/m, 'node', 'service.mjs')
+  await checkRuntimes(project)
+  await project.expectOutput(/^ok$/m, 'node', 'service.mjs')
 }
 
 async function checkRuntimes(project: Project): Promise<void> {

@@ -11,7 +11,7 @@ import { inProject } from '../../support/project.ts'
 import type { Check, Report } from '../check.ts'
 
 const GUIDE = 'docs/how-to/write-your-own-protocol.md'
-const TOOLS = ['typescript@5.9.3', '@types/node@20.19.43']
+const TOOLS = ['typescript@5.9.3', '@types/node@26.6.11']
 const ESBUILD = inProject('node_modules/.bin/esbuild')
 
 /** Five nodes: three with the plugin, one with an incompatible version and one without it. */

@@ -98,7 +98,7 @@ export const check: Check = {
       const project = new Project(join(root, 'project'), process.execPath, report, signal)
       const tarballs = await pack(['hearsay'], join(root, 'packed'), report, signal)
       const all = new Set(lanes.flat().flatMap(({ packages }) => packages))
-      await project.install('--no-engine-strict', ...tarballs, ...all) // a dependency of Fastify asks for Node.js 22
+      await project.install(...tarballs, ...all)
       const runLane = async (recipes: readonly Recipe[]): Promise<void> => {
         for (const recipe of recipes) {
           report.progress(recipe.name)

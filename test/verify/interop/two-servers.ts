@@ -5,7 +5,7 @@ import { guideApplication } from '../../interop/two-servers/application.ts'
 import type { StepResult } from '../../interop/two-servers/site-process.ts'
 import { Project, pack } from '../../release/consumer/npm-project.ts'
 import { networkNamespacePrefix } from '../../support/network-namespace.ts'
-import { installNode, PM2 } from '../../support/peers.ts'
+import { PM2 } from '../../support/peers.ts'
 import { runOnPrivateMachine } from '../../support/private-machine.ts'
 import { builtScript } from '../../support/project.ts'
 import type { Check } from '../check.ts'
@@ -28,7 +28,7 @@ const FAILED_REQUEST = /^(  \[cause\]: )?HearsayError: .*has no quorum|^ +code: 
 /** The rest of a stack trace, and the hint that Node.js adds to its first warning. */
 const CONTINUATION = /^\s+at |^\(Use `node --trace-warnings/
 
-/** Runs the Express application of the migration guide, with the packed library, on Node.js 26. */
+/** Runs the Express application of the migration guide, with the packed library. */
 export const check: Check = {
   name: 'two-servers',
   title:
@@ -38,7 +38,7 @@ export const check: Check = {
     if (networkNamespacePrefix().length === 0) return report.skip('cannot create namespaces (requires root)')
     const root = mkdtempSync(join(tmpdir(), 'hearsay-two-'))
     try {
-      const node = await installNode(26, signal)
+      const node = process.execPath
       const project = new Project(join(root, 'shop'), node, report, signal)
       const tarballs = await pack(['hearsay'], join(root, 'packed'), report, signal)
       await project.install('--ignore-scripts', ...tarballs, ...PACKAGES, PM2)

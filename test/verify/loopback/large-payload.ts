@@ -9,9 +9,9 @@ const PLANS: Readonly<Record<'small' | 'full', PayloadPlan>> = {
 }
 /**
  * How many bytes of unreachable buffers V8 lets accumulate before it collects them. `node:crypto` allocates a buffer for
- * each record, so a loop that only encrypts grows by 39 MiB on Node.js 20, and by 74 MiB on Node.js 24.
+ * each record, so a loop that only encrypts grows by about 74 MiB.
  */
-const UNCOLLECTED_BYTES = (Number.parseInt(process.versions.node, 10) >= 24 ? 64 : 32) * MIB
+const UNCOLLECTED_BYTES = 64 * MIB
 const MAX_MEMORY = UNCOLLECTED_BYTES + 32 * MIB
 
 /** A large payload reaches every receiver intact and in bounded memory, and a killed transfer resumes. */

@@ -1,8 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { Worker } from 'node:worker_threads'
 import { builtScript, inProject } from '../../support/project.ts'
-import { installNode } from '../../support/peers.ts'
-import { runProgram } from '../../support/run-program.ts'
 import { runScenario, runScenarios, SCENARIOS } from '../../simulation/determinism/scenarios.ts'
 import type { Check, CheckSize, Report } from '../check.ts'
 
@@ -14,14 +12,12 @@ const RECORDED_FILE = inProject('test/simulation/determinism/recorded-traces.jso
 const RUNS = { small: 1, full: 4 }
 /** Numbers of concurrent worker threads; each thread runs every scenario. */
 const WORKERS: Readonly<Record<CheckSize, readonly number[]>> = { small: [1], full: [1, 4] }
-const OTHER_NODES: Readonly<Record<CheckSize, readonly number[]>> = { small: [], full: [20, 22, 24, 26] }
 const SCRIPT = 'test/simulation/determinism/scenarios-process.js'
-const RUN_TIMEOUT_MS = 120_000
 
-/** The same seed gives the same run: repeatedly, in other threads and on other versions of Node. */
+/** The same seed gives the same run: repeatedly, and in other threads. */
 export const check: Check = {
   name: 'determinism',
-  title: 'ten scenarios produce their recorded traces in every run, in worker threads and on other versions of Node',
+  title: 'ten scenarios produce their recorded traces in every run, and in worker threads',
   async run(size, report, signal) {
     if (process.env['HEARSAY_RECORD'] === '1') return record(report)
     const recorded = JSON.parse(readFileSync(RECORDED_FILE, 'utf8')) as Readonly<Record<string, string>>
@@ -31,7 +27,6 @@ export const check: Check = {
     if (size === 'full') await expectDistinctTraces(expected, report)
     const script = builtScript(SCRIPT)
     for (const workers of WORKERS[size]) await inWorkers(script, expected, workers, report)
-    for (const version of OTHER_NODES[size]) await onNode(script, version, expected, report, signal)
   },
 }
 
@@ -84,21 +79,4 @@ function runInWorker(script: string): Promise<string[]> {
     worker.once('error', reject)
     worker.once('exit', (code) => reject(new Error(`a worker thread exited with code ${code} without a result`)))
   })
-}
-
-async function onNode(
-  script: string,
-  major: number,
-  expected: readonly string[],
-  report: Report,
-  signal: AbortSignal,
-): Promise<void> {
-  report.progress(`Node ${major}`)
-  const node = await installNode(major, signal)
-  const { code, stdout, stderr } = await runProgram(node, [script], { timeoutMs: RUN_TIMEOUT_MS, signal })
-  if (code !== 0) return report.expect(false, `Node ${major} exited with ${code}: ${stderr.slice(-1000)}`)
-  const [version = '', ...outcomes] = JSON.parse(stdout) as string[]
-  report.expect(version.startsWith(`v${major}.`), `expected Node ${major}, but ${version} ran`)
-  compare(expected, outcomes, `Node ${version}`, report)
-  report.figure(`Node ${major}`, version)
 }

@@ -2,7 +2,7 @@ import type { Finding } from 'hearsay'
 import type { ExternalNode, ServiceRegistration } from 'hearsay/plugins'
 import { type Definition, importedName, parseDefinition, shortHash } from './definition.ts'
 import { CatalogNames } from './names.ts'
-import { type ClusterState, groupBy, isManaged, keyOf, type KubeService, type KubeSlice } from './objects.ts'
+import { type ClusterState, isManaged, keyOf, type KubeService, type KubeSlice } from './objects.ts'
 import { DEFINITION, DNS_LABEL, type Port, serviceKeyOf, SOURCE, toPort } from './objects.ts'
 import { problem } from './problems.ts'
 
@@ -58,7 +58,7 @@ export function exportCluster(
   const mainPortOf = recallMainPorts({ services, slices }, listed)
   const names = new CatalogNames()
   const age = (service: KubeService): string => `${service.metadata.creationTimestamp} ${keyOf(service)}`
-  const slicesOf = groupBy(
+  const slicesOf = Map.groupBy(
     slices.filter((slice) => !isManaged('endpointslices', slice)),
     serviceKeyOf,
   )
@@ -172,7 +172,7 @@ function backendsOf(slices: readonly KubeSlice[], portName: string, family: stri
       backends.set(key, { address, port, family: addressType, pod: targetRef?.uid ?? targetRef?.name, isReady })
     }
   }
-  const pods = groupBy(backends.values(), ({ pod, address, port }) => `${pod ?? address} ${port}`)
+  const pods = Map.groupBy(backends.values(), ({ pod, address, port }) => `${pod ?? address} ${port}`)
   return [...pods.values()].flatMap((all): [Backend, Backend?][] => {
     const main = all.find((backend) => backend.family === family)
     const other = all.find((backend) => backend.family !== family)

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Finding } from 'hearsay'
 import { type Definition, describePort, mergeDefinitions, parseDefinition } from './definition.ts'
-import { type ClusterState, groupBy, isManaged, keyOf, type KubeObject, type KubeService } from './objects.ts'
+import { type ClusterState, isManaged, keyOf, type KubeObject, type KubeService } from './objects.ts'
 import {
   DEFINITION,
   type KubeSlice,
@@ -61,7 +61,7 @@ export function planImports(input: ImportInput): ImportPlan {
   const managed = input.slices.filter((slice) => isManaged('endpointslices', slice))
   const retained = new Set<KubeSlice>()
   const expired = new Set<KubeSlice>()
-  for (const [source, slices] of groupBy(managed, sourceOf)) {
+  for (const [source, slices] of Map.groupBy(managed, sourceOf)) {
     if (sources.some(({ name }) => name === source)) continue
     const since = input.staleSince.get(source) ?? now
     plan.staleSince.set(source, since)
@@ -75,11 +75,11 @@ export function planImports(input: ImportInput): ImportPlan {
         problem('ERR_KUBERNETES_STALE', `${source} is not synchronized: its imported endpoints ${outcome}`),
       )
   }
-  const offers = groupBy(
+  const offers = Map.groupBy(
     sources.flatMap((source) => source.offers.map((offer) => ({ ...offer, source: source.name }))),
     ({ definition }) => keyOf({ metadata: definition }),
   )
-  const slicesOf = groupBy(managed, serviceKeyOf)
+  const slicesOf = Map.groupBy(managed, serviceKeyOf)
   const services = new Map(input.services.map((service) => [keyOf(service), service]))
   const imported = input.services.filter((service) => isManaged('services', service)).map(keyOf)
   for (const key of new Set([...offers.keys(), ...slicesOf.keys(), ...imported])) {

@@ -94,13 +94,3 @@ export function serviceKeyOf({ metadata }: KubeObject): string {
 export function toPort({ name = '', port = 0, protocol = 'TCP' }: Partial<Port>): Port {
   return { name, port, protocol }
 }
-
-/** Like `Map.groupBy`, which Node.js 20 lacks. */
-export function groupBy<T>(items: Iterable<T>, keyFor: (item: T) => string): Map<string, T[]> {
-  const groups = new Map<string, T[]>()
-  for (const item of items) {
-    const key = keyFor(item)
-    if (groups.get(key)?.push(item) === undefined) groups.set(key, [item])
-  }
-  return groups
-}

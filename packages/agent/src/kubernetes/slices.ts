@@ -1,17 +1,7 @@
 import type { Finding } from 'hearsay'
 import { formatIp, isLoopback, parseIp } from 'hearsay-common'
 import { describePort, shortHash } from './definition.ts'
-import {
-  DEFINITION,
-  groupBy,
-  keyOf,
-  type KubeSlice,
-  MANAGED_BY,
-  MANAGER,
-  type Port,
-  SERVICE_NAME,
-  SOURCE,
-} from './objects.ts'
+import { DEFINITION, keyOf, type KubeSlice, MANAGED_BY, MANAGER, type Port, SERVICE_NAME, SOURCE } from './objects.ts'
 import { problem } from './problems.ts'
 import type { Endpoint, Offer } from './sources.ts'
 
@@ -59,7 +49,7 @@ export function buildSlices(
     return []
   })
   const familyOf = ({ address }: Endpoint): string => (address.includes(':') ? 'IPv6' : 'IPv4')
-  for (const [group, members] of groupBy(usable, (one) => `${one.portName} ${one.port} ${familyOf(one)}`)) {
+  for (const [group, members] of Map.groupBy(usable, (one) => `${one.portName} ${one.port} ${familyOf(one)}`)) {
     const first = members[0] as Endpoint
     const port = definition.ports.find((one) => one.name === first.portName && declared.has(describePort(one)))
     if (port === undefined) continue

@@ -2,7 +2,6 @@ import type { Finding } from 'hearsay'
 import type { ServiceInstance } from 'hearsay/plugins'
 import { type Definition, importedName, parseDefinition } from './definition.ts'
 import { digestOf, EXPORTS, MANIFEST } from './export.ts'
-import { groupBy } from './objects.ts'
 import { problem } from './problems.ts'
 
 /** The tag that selects a catalog service for import. */
@@ -56,10 +55,10 @@ export function readSources(datacenter: string, instances: readonly ServiceInsta
   }
   const exportOf = ({ meta }: ServiceInstance): string => meta['kubernetes-service'] ?? ''
   const exported = instances.filter((instance) => instance.name === EXPORTS || exportOf(instance) !== '')
-  const clusters = [...groupBy(exported, ({ node }) => node.name)].flatMap(([cluster, all]) => {
+  const clusters = [...Map.groupBy(exported, ({ node }) => node.name)].flatMap(([cluster, all]) => {
     const manifest = all.find(({ id }) => id === MANIFEST)
     if (manifest?.status !== 'passing' || manifest.meta['digest'] !== digestOf(all)) return []
-    const endpoints = groupBy(all, exportOf)
+    const endpoints = Map.groupBy(all, exportOf)
     const records = all.filter(({ name, id, meta }) => name === EXPORTS && id !== MANIFEST && 'definition' in meta)
     const offers = records.flatMap(({ id, meta }) =>
       define(meta['definition'], id).map((definition) => ({
@@ -70,7 +69,7 @@ export function readSources(datacenter: string, instances: readonly ServiceInsta
     return [{ name: `${datacenter}/${cluster}`, offers }]
   })
   const tagged = instances.filter((instance) => instance.tags.includes(IMPORT_TAG) && exportOf(instance) === '')
-  const offers = [...groupBy(tagged, ({ name }) => name.toLowerCase())].flatMap(([name, all]) => {
+  const offers = [...Map.groupBy(tagged, ({ name }) => name.toLowerCase())].flatMap(([name, all]) => {
     const numbers = [...new Set(all.map(servicePort))].sort((a, b) => a - b)
     const ports = numbers.map((port) => ({ name: `tcp-${port}`, port, protocol: 'TCP' }))
     const json = JSON.stringify({ namespace, name, createdAt: 'none', headless: false, ports })

@@ -61,7 +61,7 @@ export class MemberFeed {
   constructor(node: HearsayNode) {
     this.#node = node
     for (const type of ['join', 'suspect', 'refute', 'fail', 'leave', 'reap'] as const)
-      node.on(type, ({ name }: Member) => {
+      node.on(type, (...[{ name }]) => {
         this.#transitions.push({ sequence: ++this.#sequence, at: Date.now(), type, name })
         if (this.#transitions.length > MAX_TRANSITIONS) this.#transitions.shift()
       })

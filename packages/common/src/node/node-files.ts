@@ -20,7 +20,7 @@ export const WRITE_GUARDS: Map<string, WriteGuard> = ((globalThis as Record<symb
 ] ??= new Map())
 
 /** Rejects if one of the {@link WRITE_GUARDS} forbids a write to `path`. */
-export async function assertMayWrite(path: string): Promise<void> {
+async function assertMayWrite(path: string): Promise<void> {
   for (const [folder, guard] of WRITE_GUARDS) if (resolve(path).startsWith(folder + sep)) await guard(resolve(path))
 }
 

@@ -60,7 +60,7 @@ export interface Operations {
 
 /** The tracing channel of one kind of operation. It has no subscribers in a browser. */
 export class OperationChannel<Name extends keyof Operations> {
-  readonly #channel: TracingChannel<unknown, object> | undefined
+  readonly #channel: TracingChannel<object, object> | undefined
 
   constructor(name: Name) {
     this.#channel = globalThis.process?.getBuiltinModule?.('diagnostics_channel')?.tracingChannel(name)
@@ -84,7 +84,7 @@ export class OperationChannel<Name extends keyof Operations> {
 
   /** Traces `run`. Behaves like `tracePromise()` if `run` returns a promise, and like `traceSync()` otherwise. */
   trace<T>(operation: Operations[Name], run: (operation: Operations[Name]) => T): T {
-    const { start, end, asyncStart, asyncEnd, error: failed } = this.#channel as TracingChannel<unknown, object>
+    const { start, end, asyncStart, asyncEnd, error: failed } = this.#channel as TracingChannel<object, object>
     const onError = (error: unknown): never => {
       operation.error = error
       failed.publish(operation)

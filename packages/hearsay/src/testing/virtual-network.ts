@@ -166,7 +166,7 @@ export function virtualNetwork<const P extends readonly AnyPlugin[] = []>(
  * net.partition([a], [b])
  * await net.until(() => a.member('b')?.status === 'failed')
  */
-export class VirtualNetwork<Node extends HearsayNode = HearsayNode> {
+export class VirtualNetwork<out Node extends HearsayNode = HearsayNode> {
   readonly #sim: Simulation
   readonly #world: VirtualWorld
   readonly #macrotasks = new Macrotasks()

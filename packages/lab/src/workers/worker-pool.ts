@@ -89,7 +89,7 @@ export class WorkerPool<Input, Output> implements AsyncDisposable {
     const { port1: receiver, port2: progressPort } = new MessageChannel()
     receiver.on('message', onProgress)
     try {
-      const output = await this.#pool.run({ input, progressPort }, { transferList: [progressPort] })
+      const output = await this.#pool.run({ input, progressPort }, { transferList: [progressPort] as never }) // mistyped by piscina
       // The result travels on another port, and can overtake the last progress reports.
       for (let late; (late = receiveMessageOnPort(receiver)) !== undefined; ) onProgress(late.message as number)
       return output

@@ -28,8 +28,9 @@ describe.each([
   ['one node', onA],
   ['two nodes', split],
 ])("Keyv's test suite on %s", (_, map) => {
-  keyvTestSuite(vitest, Keyv, () => new KeyvStore(map))
-  keyvIteratorTests(vitest, Keyv, () => new KeyvStore(map))
+  // the suite's types are those of an older Vitest
+  keyvTestSuite(vitest as never, Keyv, () => new KeyvStore(map))
+  keyvIteratorTests(vitest as never, Keyv, () => new KeyvStore(map))
 })
 
 it('clears only its own namespace, also without key prefixes', async () => {

@@ -1,4 +1,4 @@
-import type { Member, MemberStatus } from '../../node/api.ts'
+import type { MemberStatus } from '../../node/api.ts'
 import type { HearsayNode } from '../../assembly/plan-node.ts'
 
 /**
@@ -31,7 +31,7 @@ export class StateChanges {
 
   constructor(node: HearsayNode) {
     for (const type of ['join', 'suspect', 'refute', 'fail', 'leave', 'reap'] as const)
-      node.on(type, ({ name }: Member) => this.#onChange(name, STATE_AFTER[type]))
+      node.on(type, (...[{ name }]) => this.#onChange(name, STATE_AFTER[type]))
   }
 
   get all(): readonly StateChange[] {

@@ -1,6 +1,6 @@
 import { hasSubscribers, subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { SpanStatusCode } from '@opentelemetry/api'
-import { tracing } from '@opentelemetry/sdk-node'
+import * as tracing from '@opentelemetry/sdk-trace'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { ring, shardedMap } from '../../plugins.ts'
 import { virtualNetwork } from '../../testing/index.ts'
@@ -11,8 +11,8 @@ async function traced(
   nameTemplate?: (name: string) => string | undefined,
 ) {
   const exporter = new tracing.InMemorySpanExporter()
-  const spanProcessors = [Object.assign(new tracing.SimpleSpanProcessor(exporter), processor)]
-  const tracerProvider = new tracing.BasicTracerProvider({ spanProcessors })
+  const spanProcessors = [Object.assign(new tracing.SimpleSpanProcessor({ exporter }), processor)]
+  const tracerProvider = new tracing.TracerProvider({ spanProcessors })
   const plugins = [
     ring(),
     shardedMap(),

@@ -34,19 +34,16 @@ type Header = [cache: string, key: string, tags: string[], ageMs: number, ttlMs:
 
 /** Tracks which cache load is running in the current async context. Not available in browsers. */
 let current: AsyncLocalStorage<{ origin: Origin | undefined }> | undefined
-let loaders = 0
 
 /** Runs a loader by calling `call`. Every cache entry that the loader reads becomes a dependency of `origin`. */
 export async function trackDependencies<T>(origin: Origin, call: () => Promise<T>): Promise<T> {
   const hooks = current === undefined ? globalThis.process?.getBuiltinModule?.('async_hooks') : undefined
   current ??= hooks && new hooks.AsyncLocalStorage()
   const scope: { origin: Origin | undefined } = { origin }
-  loaders++
   try {
     return await (current === undefined ? call() : current.run(scope, call))
   } finally {
     scope.origin = undefined
-    if (--loaders === 0) current?.disable() // before Node.js 24, it slows down every promise of the process
   }
 }
 

@@ -49,8 +49,8 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
   readonly #catchingUp: { readonly resolve: () => void; readonly reject: (error: Error) => void }[] = []
   /** Callbacks to run once the replica's updates have a writer id. */
   readonly #flushing: (() => void)[] = []
-  readonly #closed = deferred<HandoverFailure | undefined>()
-  readonly #overdue = deferred<void>()
+  readonly #closed = Promise.withResolvers<HandoverFailure | undefined>()
+  readonly #overdue = Promise.withResolvers<void>()
   /** Warns when stopped replicas hold units of an escrow counter. Undefined for other CRDT types. */
   readonly #stranded: StrandedMonitor | undefined
   #phase: 'open' | 'closing' | 'closed' = 'open'
@@ -205,7 +205,7 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
   }
 
   #fetchCopy(peer: PeerId): Promise<boolean> {
-    const result = deferred<boolean>()
+    const result = Promise.withResolvers<boolean>()
     const cancel = this.#context.host.schedule(FETCH_TIMEOUT_MS, () => result.resolve(false))
     this.#context.run(() => this.#replicator.syncOf(this.#name)?.fetch(peer, (hasCopy) => result.resolve(hasCopy)))
     return result.promise.finally(cancel)
@@ -280,12 +280,4 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
     const isOnDisk = this.folder?.isSaved ?? false
     return failure && unconfirmedState(this.#name, failure, { isOnDisk, isEscrow: this.#stranded !== undefined })
   }
-}
-
-function deferred<T>(): { readonly promise: Promise<T>; resolve(value: T): void } {
-  let resolve: (value: T) => void = () => {}
-  const promise = new Promise<T>((settle) => {
-    resolve = settle
-  })
-  return { promise, resolve }
 }

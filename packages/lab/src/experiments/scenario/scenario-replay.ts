@@ -66,7 +66,7 @@ function scenarioOf({ seed, options, schedule }: ReplayFile): Scenario {
     return checkScenario({ ...options, seed, faults: schedule })
   } catch (error) {
     if (!isValidationError(error)) throw error
-    throw new RangeError(toReplayFilePath(error.message))
+    throw new RangeError(toReplayFilePath(error.message), { cause: error })
   }
 }
 
