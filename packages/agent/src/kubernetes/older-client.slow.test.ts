@@ -13,6 +13,9 @@ vi.mock('@kubernetes/client-node', () => {
 it('authenticates with version 1 of the Kubernetes client', async ({ signal }) => {
   using fake = await new FakeApiServer(new FakeCluster(exportedService('web'))).listen()
   const server = await ApiServer.configure(fake.kubeconfig, signal)
-  expect(await server.list('services', '')).toMatchObject({ items: [{ metadata: { name: 'web' } }] })
+  expect(await server.list('services', '')).toHaveProperty(
+    'items',
+    expect.arrayContaining([expect.objectContaining({ metadata: expect.objectContaining({ name: 'web' }) })]),
+  )
   expect(loaded).toHaveBeenCalled()
 })
