@@ -85,6 +85,14 @@ describe('the gossipsub plugin', () => {
     expect([received, warnings, nodes[0].gossipsub.scores().get('n1')]).toEqual([[], ['ERR_CALLBACK'], 0])
   })
 
+  it("validates the node's own messages before it delivers them", async () => {
+    const { net, nodes } = await pluginCluster(gossipsub())
+    const received = collect(nodes[0], { validate: ({ payload }) => text(payload) as 'accept' })
+    for (const verdict of ['reject', 'ignore', 'accept']) await net.settle(nodes[0].gossipsub.publish('t', verdict))
+    await net.advance(1000)
+    expect(received).toEqual(['n0: accept'])
+  })
+
   it("adds the application's score", async () => {
     const { nodes } = await pluginCluster(gossipsub({ memberScore: ({ name }) => (name === 'n1' ? -1 : 2) }))
     expect(Object.fromEntries(nodes[0].gossipsub.scores())).toEqual({ n1: -10, n2: 20 })

@@ -104,7 +104,7 @@ export class Gossipsub {
     this.#mounted = mounted
     this.#settings = settings
     this.#drain = new BestEffortDrain(context, 'gossipsub', LINGER_MS)
-    mounted.on('topic-message', (event) => this.#subscriptions.get(event.topic)?.deliver(this.#toMessage(event)))
+    mounted.on('topic-message', (event) => this.#deliver(event))
     context.hook('close', () => {
       for (const subscription of this.#subscriptions.values()) void subscription.close()
     })
@@ -217,8 +217,29 @@ export class Gossipsub {
     const validate = this.#subscriptions.get(topic)?.validate
     if (validate === undefined) return 'accept'
     const context = this.#context
-    const { layer } = this.#mounted
     const message = this.#toMessage({ id, topic, data, via, publisher: from, hops })
+    this.#judge(validate, message, (verdict) => context.run(() => this.#mounted.layer.report(id, verdict)))
+    return 'defer'
+  }
+
+  /** The layer has validated a message from another member, but not one of this node. */
+  #deliver(event: TopicMessageEvent): void {
+    const subscription = this.#subscriptions.get(event.topic)
+    const message = this.#toMessage(event)
+    if (subscription?.validate === undefined || event.via !== this.#context.membership.self)
+      return subscription?.deliver(message)
+    this.#judge(subscription.validate, this.#toMessage(event), (verdict) => {
+      if (verdict === 'accept' && this.#subscriptions.get(event.topic) === subscription) subscription.deliver(message)
+    })
+  }
+
+  #judge(
+    validate: NonNullable<GossipsubSubscription['validate']>,
+    message: RawMessage,
+    onVerdict: (verdict: Extract<Judgment, string>) => void,
+  ): void {
+    const context = this.#context
+    const { topic } = message
     const { validationTimeoutMs } = this.#settings
     const report = (result: Judgment): void => {
       if (typeof result === 'object')
@@ -227,10 +248,9 @@ export class Gossipsub {
           `gossipsub validate ("${topic}")`,
           result.error,
         )
-      if (!context.node.isClosed) context.run(() => layer.report(id, typeof result === 'object' ? 'ignore' : result))
+      if (!context.node.isClosed) onVerdict(typeof result === 'object' ? 'ignore' : result)
     }
     void Promise.resolve().then(() => judge(context.host, validationTimeoutMs, () => validate(message), report))
-    return 'defer'
   }
 
   #toMessage({ id, topic, data, via, publisher = EMPTY, hops = 0 }: Omit<TopicMessageEvent, 'type'>): RawMessage {

@@ -47,7 +47,8 @@ export interface GossipsubSubscribeOptions<T = Uint8Array> {
   /**
    * Checks each message from another member before it is delivered or forwarded. If the function throws, returns an
    * invalid verdict or exceeds `validationTimeoutMs`, the node ignores the message and emits an `ERR_CALLBACK` warning.
-   * Default: accept all.
+   * This node's own messages are sent unchecked, but are checked before this subscription gets them. Default: accept
+   * all.
    */
   readonly validate?: (message: GossipsubMessage<T>) => GossipsubVerdict | Promise<GossipsubVerdict>
   /** Closes the subscription when aborted. */

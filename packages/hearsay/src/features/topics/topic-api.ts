@@ -120,7 +120,7 @@ export interface TopicOptions<T = Uint8Array> {
    */
   readonly blockTimeoutMs?: number
   /**
-   * Checks each message from another member before this handle delivers it. Up to 64 calls per publisher run at once,
+   * Checks each message, even this node's own, before this handle delivers it. Up to 64 calls per publisher run at once,
    * but messages are delivered in order. A message that is not accepted causes a `gap`. The publisher is blamed only if
    * the verdict is `'reject'`. If the function throws, times out or returns an invalid verdict, the message causes a
    * `gap` and the node emits an `ERR_CALLBACK` warning.
@@ -132,8 +132,8 @@ export interface TopicOptions<T = Uint8Array> {
   /** The time limit for one call of `validate`, in milliseconds. Default: 5000. Maximum: 60000. */
   readonly validationTimeoutMs?: number
   /**
-   * Holds each incoming message until members other than its publisher have confirmed it. This node's own messages are
-   * not held. This option needs the `crossValidation()` plugin; without the plugin, `node.topic()` throws
+   * Holds each incoming message until members other than its publisher have confirmed it. This node's own messages need
+   * no confirmation. This option needs the `crossValidation()` plugin; without the plugin, `node.topic()` throws
    * `ERR_UNSUPPORTED`.
    */
   readonly confirm?: ConfirmOptions

@@ -363,7 +363,8 @@ export class Topic<T = Uint8Array> extends Handle<TopicEvents<T>> implements Asy
       const { topic, from, sequence } = raw
       return this.#emitGapInOrder({ topic, reason: 'undecodable', from, sequence, missed: 1, error })
     }
-    if (this.#queue === undefined || raw.hops === 0) this.#emitMessage(message)
+    if (this.#queue === undefined || (raw.hops === 0 && this.#options.validate === undefined))
+      this.#emitMessage(message)
     else this.#queue.add(message)
   }
 

@@ -101,7 +101,8 @@ export class ValidationQueue<T> {
     const lane = this.#lanes.get(key) ?? { key, slots: new Fifo(), validating: new Stage(), confirming: new Stage() }
     const { validating, confirming } = lane
     const slot: Slot = {}
-    const confirmation = confirmer?.prepare(message)
+    const isOwn = message.hops === 0
+    const confirmation = isOwn ? undefined : confirmer?.prepare(message)
     const decide = (outcome: keyof ValidationStats, error?: unknown): void => {
       if (this.#isClosed) return
       stats[outcome]++
@@ -124,9 +125,9 @@ export class ValidationQueue<T> {
         warnOfCallback(context, `validate ("${topic}")`, result.error)
         return decide('unvalidated', result.error)
       }
-      if (this.#options.validate !== undefined) reputation.report(from, `topic:${topic}`, result)
+      if (this.#options.validate !== undefined && !isOwn) reputation.report(from, `topic:${topic}`, result)
       if (result !== 'accept') return decide(result === 'reject' ? 'rejected' : 'ignored')
-      if (confirm === undefined) return decide('accepted')
+      if (confirm === undefined || isOwn) return decide('accepted')
       confirming.waiting.push(() => confirmation?.request(onPolled))
       this.#advance(lane)
     }

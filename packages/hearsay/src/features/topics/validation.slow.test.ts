@@ -37,7 +37,16 @@ describe('a topic validator', () => {
     expect(b.stats().validation).toEqual({ accepted: 2, rejected: 1, ignored: 1, unvalidated: 1, noQuorum: 0 })
   })
 
-  it('gets decoded values, and neither undecodable messages nor those of its own node', async () => {
+  it("checks its own node's messages, and does not blame that node", async () => {
+    const [net, , b] = await cluster()
+    const log = logOf(b.topic('orders', { validate: byText }))
+    publish(b, ['ignore', ...Array<string>(50).fill('reject'), 'accept'])
+    await net.until(() => log.length === 52)
+    expect([log[0], log[1], log[51]]).toEqual(['ignored:1', 'rejected:2', 'accept'])
+    expect(b.reputation.list()).toMatchObject({ quarantined: [] })
+  })
+
+  it('gets decoded values, and no undecodable messages', async () => {
     const [net, a, b] = await cluster()
     const seen: number[] = []
     const validate = ({ value }: TopicMessage<number>): Promise<Verdict> => {
@@ -49,7 +58,7 @@ describe('a topic validator', () => {
     publish(a, ['1', '{', '3'])
     await net.until(() => log.length === 4)
     expect(log).toEqual(['0', '1', 'undecodable:2', '3'])
-    expect(seen).toEqual([1, 3])
+    expect(seen).toEqual([0, 1, 3])
   })
 
   it('runs 64 calls at once, and keeps the order without overflowing an iterator', async () => {
