@@ -26,6 +26,7 @@ function get(target: KvTarget, request: ConsulRequest): Promise<ConsulResponse> 
   // A prefix below which the token can read nothing gets an error: an empty list would reveal whether keys exist there.
   if (!isTree || !permissions.rules.some((rule) => rule.startsWith(`kv:${rest}`)))
     permissions.require('kv', rest, 'read')
+  if (isTree && query.has('changed-since')) return getChanges(target, request)
   if (isConsistentRead(request) && target.strong === undefined) {
     if (target.ignoresConsistent)
       query.delete('consistent') // the response then says that it is stale
@@ -44,6 +45,20 @@ function get(target: KvTarget, request: ConsulRequest): Promise<ConsulResponse> 
     const fencing = isRenumbered && { [FENCING_HEADER]: String(first.modifyIndex) }
     return { headers: { ...headers, ...fencing }, json: visible.map(entryJson) }
   })
+}
+
+/** Answers `?changed-since`, with which `hearsay kv export` brings values from several reads to one revision. */
+async function getChanges(target: KvTarget, request: ConsulRequest): Promise<ConsulResponse> {
+  const { kv } = requireStrong(target, 'Reads of changes')
+  const { revision, changed } = await kv.readChanges(request.rest, Number(numberParam(request, 'changed-since')))
+  const visible = [...changed].filter(([key]) => request.permissions.allows('kv', key, 'read'))
+  return {
+    json: {
+      Revision: String(revision),
+      Written: visible.flatMap(([, entry]) => (entry === undefined ? [] : entryJson(entry))),
+      Deleted: visible.flatMap(([key, entry]) => (entry === undefined ? key : [])),
+    },
+  }
 }
 
 function listKeys({ query, rest }: ConsulRequest, entries: readonly KvEntry[]): string[] {

@@ -8,10 +8,11 @@ import type { KvEntry, Listing, Watchable } from './entry.ts'
 import { evaluate, isTreeVerb, type KvOperation, type KvState, type Outcome } from './operations.ts'
 import { retryConflicts } from './retry.ts'
 import { type Sessions, validKey } from './sessions.ts'
-import { FOLDERS, MAX_OPERATIONS, readAll, readKeys, StrongReader } from './strong-reader.ts'
+import { FOLDERS, MAX_OPERATIONS, readAll, readKeys, replayChanges, StrongReader } from './strong-reader.ts'
 
 const MAX_RUNNING = 32
 const MAX_WAIT_MS = 5000
+const MAX_CHANGED_BYTES = 64 * 1024 * 1024
 
 /**
  * Implements keys, locks and transactions on a strong store. Every write is an optimistic transaction: the agent reads
@@ -62,6 +63,33 @@ export class StrongKv implements Watchable<KvEntry> {
       return { entries: entries.map(toKvEntry), index }
     }),
   )
+
+  /**
+   * Returns the current revision, and the keys below a prefix that have changed since an earlier one. A deleted key has
+   * no entry. With `afterRevision` 0, it returns only the revision.
+   */
+  async readChanges(
+    prefix: string,
+    afterRevision: number,
+  ): Promise<{ readonly revision: number; readonly changed: ReadonlyMap<string, KvEntry | undefined> }> {
+    const changed = new Map<string, KvEntry | undefined>()
+    const current = await this.#store.read({ key: FOLDERS.kv })
+    if (afterRevision === 0 || afterRevision === current.revision) return { revision: current.revision, changed }
+    let bytes = 0
+    const replay = (): Promise<number | undefined> =>
+      replayChanges(this.#store, FOLDERS.kv + prefix, afterRevision, ({ key, entry }) => {
+        bytes += key.length + (entry?.value.length ?? 0)
+        if (bytes > MAX_CHANGED_BYTES) throw new ConsulError(410, 'too much has changed since that revision')
+        changed.set(key.slice(FOLDERS.kv.length), entry && toKvEntry(entry))
+      })
+    const revision = await this.#limit.run(replay).catch((error: { readonly code?: unknown }) => {
+      throw error.code === 'ERR_COMPACTED'
+        ? new ConsulError(410, 'the strong store has forgotten that revision')
+        : error
+    })
+    if (revision === undefined) throw new ConsulError(503, 'the strong store did not send its changes in time')
+    return { revision, changed }
+  }
 
   subscribe(range: StrongRange, listener: () => void): () => void {
     return this.#reader.subscribe(range, listener)

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { HearsayError } from 'hearsay'
-import type { StrongEntry, StrongRange, StrongSnapshot, StrongStore } from 'hearsay/plugins'
+import type { StrongChange, StrongEntry, StrongRange, StrongSnapshot, StrongStore } from 'hearsay/plugins'
 import { ChangeIndex } from './change-index.ts'
 import type { Listing } from './entry.ts'
 import { retryConflicts } from './retry.ts'
@@ -142,7 +142,7 @@ async function readPages(store: StrongStore, range: StrongRange, limit: number):
 
 /**
  * Applies the changes since the first page to pages that were read at different revisions. Reading them again instead
- * might never end while keys keep changing. A watch does not report that it is up to date, so a write marks the end.
+ * might never end while keys keep changing.
  */
 async function catchUp(
   store: StrongStore,
@@ -151,17 +151,35 @@ async function catchUp(
   afterRevision: number,
 ): Promise<StrongSnapshot | undefined> {
   const value = new Uint8Array()
-  const { revision } = await store.transact({ operations: [{ type: 'put', key: BARRIER_KEY, value }] })
   const entries = new Map(pages.map((entry) => [entry.key, entry]))
-  const signal = AbortSignal.timeout(CATCH_UP_TIMEOUT_MS)
   let isSorted = true
+  const revision = await replayChanges(store, prefix, afterRevision, ({ key, entry }) => {
+    isSorted &&= entry === undefined || entries.has(key)
+    if (entry === undefined) entries.delete(key)
+    else entries.set(key, { ...entry, value })
+  })
+  if (revision === undefined) return undefined
+  return { entries: isSorted ? [...entries.values()] : sortByKey(entries), revision }
+}
+
+/**
+ * Passes on the changes below a prefix from `afterRevision` until now. A watch does not report that it is up to date, so
+ * a write marks the end. Returns the revision of that write, or undefined after a timeout.
+ */
+export async function replayChanges(
+  store: StrongStore,
+  prefix: string,
+  afterRevision: number,
+  onChange: (change: StrongChange) => void,
+): Promise<number | undefined> {
+  const { revision } = await store.transact({
+    operations: [{ type: 'put', key: BARRIER_KEY, value: new Uint8Array() }],
+  })
+  const signal = AbortSignal.timeout(CATCH_UP_TIMEOUT_MS)
   for await (const changes of store.watch({ prefix: ROOT }, { afterRevision, signal })) {
-    for (const { key, entry, revision: changedAt } of changes) {
-      if (changedAt >= revision) return { entries: isSorted ? [...entries.values()] : sortByKey(entries), revision }
-      if (!key.startsWith(prefix)) continue
-      isSorted &&= entry === undefined || entries.has(key)
-      if (entry === undefined) entries.delete(key)
-      else entries.set(key, { ...entry, value })
+    for (const change of changes) {
+      if (change.revision >= revision) return revision
+      if (change.key.startsWith(prefix)) onChange(change)
     }
   }
   return undefined

@@ -69,6 +69,33 @@ describe('hearsay kv', () => {
     expect(items.map(({ value }) => atob(value).length)).toEqual(Array(33).fill(524_288))
   })
 
+  it('exports one revision of more than one read returns, while keys keep changing', async () => {
+    await a.fill('big/', 33, 524_288)
+    let round = 0
+    const write = (): Promise<unknown> => {
+      const Value = btoa(String(++round))
+      const sets = ['a', `m/${round}`, 'z'].map((Key) => ({ KV: { Verb: 'set', Key, Value } }))
+      return a.call('PUT txn', [...sets, { KV: { Verb: 'delete', Key: `m/${round - 1}` } }])
+    }
+    await write()
+    const consul = Reflect.get(AgentClient.prototype, 'consul')
+    const spy = vi.spyOn(AgentClient.prototype, 'consul').mockImplementation(async function (
+      this: AgentClient,
+      ...args
+    ) {
+      await write()
+      return consul.apply(this, args)
+    })
+    const { stdout } = await kv('export').finally(() => spy.mockRestore())
+    const items = JSON.parse(stdout) as { key: string; value: string }[]
+    const value = items[0]?.value ?? ''
+    expect(items.filter(({ key }) => !key.startsWith('big/'))).toMatchObject(
+      ['a', `m/${atob(value)}`, 'z'].map((key) => ({ key, value })),
+    )
+    expect(items.map(({ key }) => key)).toEqual(items.map(({ key }) => key).sort())
+    expect(items).toHaveLength(36)
+  })
+
   it('watches a prefix', async () => {
     await a.call('PUT kv/p/1', 'v')
     const onOutput = (): void => void a.call('DELETE kv/p/1').catch(() => {})

@@ -4,14 +4,12 @@ import { text } from 'node:stream/consumers'
 import { Command } from 'commander'
 import { errorMessage, plural } from 'hearsay-common'
 import { keyProblem } from '../../kv/entry.ts'
-import type { AgentClient } from '../agent-client.ts'
 import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
 import { CliError, EXIT } from '../exit-codes.ts'
 import { examples } from '../help.ts'
-import { kvPath, type KvPair, pairsOf } from './kv-client.ts'
+import { kvPath } from './kv-client.ts'
 import { parseWithBigints } from './lossless-json.ts'
-
-const CONCURRENT_READS = 8
+import { readSnapshot } from './snapshot.ts'
 
 /** Returns the commands `hearsay kv export` and `hearsay kv import`. They use the same format as `consul kv export`. */
 export function transferCommands(): Command[] {
@@ -33,7 +31,7 @@ async function exportKeys(prefix: string, options: ClientOptions): Promise<void>
   const { client, output } = createContext(options)
   protectOutputFile()
   let previous: string | undefined
-  for await (const { Key, Flags, Value } of readPairs(client, prefix)) {
+  for (const { Key, Flags, Value } of await readSnapshot(client, prefix)) {
     output.line(previous === undefined ? '[' : `${previous},`)
     previous = `\t{\n\t\t"key": ${JSON.stringify(Key)},\n\t\t"flags": ${Flags},\n\t\t"value": "${Value ?? ''}"\n\t}`
   }
@@ -47,20 +45,6 @@ function protectOutputFile(): void {
     if (stats.isFile() && stats.size === 0 && (stats.mode & 0o004) !== 0) fchmodSync(1, 0o600)
   } catch (error) {
     process.stderr.write(`warning: other users may be able to read the export: ${errorMessage(error)}\n`)
-  }
-}
-
-/**
- * Reads all entries under `prefix` in one request. If that request is too large or times out, reads them key by key.
- */
-async function* readPairs(client: AgentClient, prefix: string): AsyncGenerator<KvPair> {
-  const whole = await client.consul(kvPath(prefix), { query: { recurse: '' }, accept: [404, 413, 503] })
-  if (whole.isOk || whole.status === 404) return yield* pairsOf(client, whole)
-  const listed = await client.consul(kvPath(prefix), { query: { keys: '' }, accept: [404] })
-  const keys = listed.isOk ? listed.json<string[]>() : []
-  for (let at = 0; at < keys.length; at += CONCURRENT_READS) {
-    const reads = keys.slice(at, at + CONCURRENT_READS).map((key) => client.consul(kvPath(key), { accept: [404] }))
-    for (const reply of await Promise.all(reads)) yield* pairsOf(client, reply)
   }
 }
 
