@@ -8,6 +8,7 @@ const EVERYTHING: InspectOptions = { depth: 6, maxArrayLength: null, maxStringLe
 export const PRINTERS: Readonly<Record<string, (value: unknown) => string>> = {
   'JSON.stringify': (value) => JSON.stringify(value) ?? '',
   inspect: (value) => inspect(value, EVERYTHING),
+  'console.dir': (value) => inspect(value, { ...EVERYTHING, customInspect: false }),
   'inspect with getters': (value) => inspect(value, { ...EVERYTHING, depth: 4, showHidden: true, getters: true }),
   pino(value) {
     const lines: string[] = []

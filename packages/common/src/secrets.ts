@@ -33,20 +33,26 @@ export function printAs<T extends object>(object: T, view: () => unknown): T {
   return Object.defineProperties(object, { toJSON: method, [Symbol.for('nodejs.util.inspect.custom')]: method })
 }
 
+/** Turns a property into a getter and a setter. `console.dir()` ignores custom inspection, but calls no getter. */
+function toAccessor(object: object, key: PropertyKey): void {
+  let value: unknown = Reflect.get(object, key)
+  Object.defineProperty(object, key, { get: () => value, set: (next: unknown) => void (value = next) })
+}
+
 /**
- * @internal Keeps the secrets in loaded options from being printed. They stay ordinary properties, because applications
- *   spread options. A list of secrets hides itself, so that it stays hidden in such a copy.
+ * @internal Keeps the secrets in loaded options from being printed. They stay enumerable, because applications spread
+ *   options. A list of secrets hides itself, so that it stays hidden in such a copy.
  */
 export function withSecretOptions<T extends object>(options: T, ...names: readonly string[]): T {
   const present = (): string[] => names.filter((name) => Reflect.get(options, name) !== undefined)
   for (const name of present()) {
     const value: unknown = Reflect.get(options, name)
-    if (Array.isArray(value))
-      Reflect.set(
-        options,
-        name,
-        printAs([...(value as unknown[])], () => HIDDEN),
-      )
+    if (Array.isArray(value)) {
+      const list = printAs([...(value as unknown[])], () => HIDDEN)
+      for (const index of list.keys()) toAccessor(list, index)
+      Reflect.set(options, name, list)
+    }
+    toAccessor(options, name)
   }
   return printAs(options, () => ({ ...options, ...Object.fromEntries(present().map((name) => [name, HIDDEN])) }))
 }

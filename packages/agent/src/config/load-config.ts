@@ -1,4 +1,4 @@
-import { printAs } from 'hearsay-common'
+import { printAs, withSecretOptions } from 'hearsay-common'
 import {
   parseValue,
   readVariables,
@@ -43,6 +43,7 @@ export async function loadConfig({ flags, environment, file }: ConfigSources): P
     ...fromFlags(flags),
   ])
   // Values can be keys, or headers and arguments with secrets, so only their origins are printed.
+  for (const [key, setting] of settings) settings.set(key, withSecretOptions({ ...setting }, 'value'))
   printAs(settings, () => Object.fromEntries([...settings].map(([key, { origin }]) => [key, { origin }])))
   const known = [...SETTINGS.map(variableName), CONFIG_VARIABLE]
   return { settings, warnings: unknownVariableWarnings(known, environment) }
