@@ -54,7 +54,7 @@ interface Stored {
   readonly endsAt: number
   /** The version of the session's entry in the map. Set only if the session was loaded. */
   readonly version?: number | undefined
-  /** How the stored text must still start for a save to succeed. Set only if the session was loaded. */
+  /** How the stored text must still start for a save to succeed. Unknown for a new session. */
   readonly start?: string | undefined
   /** The cookie's `expires` at the time when the session was loaded, in milliseconds since the Unix epoch. */
   readonly cookieExpiry?: number | undefined
@@ -440,8 +440,11 @@ export class SessionStore extends Store {
     const key = keyOf(id)
     const now = this.#map.now()
     const isFrameworks = 'req' in session || session.isModified !== undefined
-    const { endsAt = -Infinity, start } =
-      (isFrameworks ? this.#storedFor(key, session) : this.#originOf(session, key)) ?? {}
+    const stored = isFrameworks ? this.#storedFor(key, session) : this.#originOf(session, key)
+    const { endsAt = -Infinity } = stored ?? {}
+    // The request has created this session, and does not know whether the owner has given it a reuse mark.
+    const isGuess = stored?.start === undefined && prefix === undefined && stored?.text.startsWith('{') === true
+    const start = isGuess ? '{' : stored?.start
     const saving = { key, text: '', start, endsAt }
     const ttlMs = this.#ttlOf(session, lifeMs)
     // A new session overwrites a tombstone, because the caller may reuse the id of a destroyed session. For a request,
@@ -456,6 +459,12 @@ export class SessionStore extends Store {
     const operation = { type: OPERATIONS.save, condition, ttlMs, argument, prefix: prefix ?? start, isUsed, createdAt }
     this.#stored.set(session, saving)
     const isSaved = await this.#map.change(key, operation, this.#limits)
+    if (!isSaved && isGuess) {
+      const found = await this.#load(key).then((loaded) => loaded && this.#stored.get(loaded))
+      if (found?.text !== stored.text || found.start === undefined || this.#stored.get(session) !== saving) return false
+      this.#stored.set(session, { ...stored, start: found.start })
+      return this.#write(id, session, text, lifeMs)
+    }
     if (isSaved && isFrameworks && this.#stored.get(session) === saving)
       this.#stored.set(session, { ...saving, text, endsAt: now + ttlMs - GRACE_MS - 1 })
     return isSaved

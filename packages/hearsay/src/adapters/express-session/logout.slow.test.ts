@@ -75,6 +75,31 @@ describe('a session whose logout was confirmed', () => {
     }
   })
 
+  it.for(['has saved it', 'has only sent its cookie'])(
+    'stays out if its id is used again while the login, which %s, still runs',
+    async (progress) => {
+      const { net, a, b } = await startServers('a', 'b')
+      const [here, there] = [new SessionStore(a.map), new SessionStore(b.map)]
+      const res = { headersSent: false }
+      const login = Object.defineProperty({ cookie: {}, user: 'asha', step: 1 }, 'req', { value: { res } })
+      if (progress === 'has saved it') await net.settle(here.set('id', login))
+      res.headersSent = true
+      await net.settle(there.destroy('id'))
+      await net.settle(there.set('id', { cookie: {}, user: 'guest' }))
+      for (const step of [2, 3]) await net.settle(here.set('id', Object.assign(login, { step })))
+      expect(await net.settle(there.get('id'))).toMatchObject({ user: 'guest' })
+    },
+  )
+
+  it('leaves its id to a login that saves several times', async () => {
+    const { net, a } = await startServers('a', 'b')
+    const store = new SessionStore(a.map)
+    await net.settle(store.destroy('id'))
+    const login = Object.defineProperty({ cookie: {} }, 'req', { value: {} })
+    for (const step of [1, 2, 3]) await net.settle(store.set('id', Object.assign(login, { step })))
+    expect(await net.settle(store.get('id'))).toMatchObject({ step: 3 })
+  })
+
   it('is not accepted on the other side of a partition', async () => {
     const { net, a, b } = await startServers('a', 'b')
     net.partition([a.node], [b.node])

@@ -484,8 +484,11 @@ export class MapService {
       return false
     if (condition === CONDITIONS.always) return true
     if (condition === CONDITIONS.absent) return current === undefined
-    if (condition === CONDITIONS.notDestroyed)
-      return stored === undefined ? createdAt > this.#shards.local.forgottenUntil : !stored.isFinal
+    if (condition === CONDITIONS.notDestroyed) {
+      if (stored === undefined) return createdAt > this.#shards.local.forgottenUntil
+      const isReused = current?.isEvictable && String(this.decode(current.value as Uint8Array)).startsWith(REUSE_MARK)
+      return !stored.isFinal && isReused !== true
+    }
     return current !== undefined && (condition === CONDITIONS.present || condition === current.version)
   }
 
