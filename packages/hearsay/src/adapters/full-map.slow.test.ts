@@ -179,6 +179,16 @@ describe('a full map of sessions', () => {
     expect((await site.missing(huge)).length).toBeGreaterThan(5)
   })
 
+  it('finds a few huge sessions among more users than one search samples', async () => {
+    const site = new Site(await start(1, { maxBytes: 6_000_000 }))
+    const users = range(10_000).map((i) => `user-${i}`)
+    await site.logIn(users)
+    await site.cluster.net.advance(5000)
+    await site.logIn(range(20).map(String), 500_000)
+    expect((await site.missing(users)).length).toBe(0)
+    expect((await site.missing(range(20).map(String))).length).toBeGreaterThan(10)
+  })
+
   // regression: redirect-overtakes-the-session-save
   it('lets no save wait for the write that records the first use', async () => {
     const { net, members } = await start(2, {}, 1, { latency: 10, jitterMs: 0 })

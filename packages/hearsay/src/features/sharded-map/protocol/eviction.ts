@@ -18,7 +18,7 @@ const UNUSED_SHARE = 1 / 5
  */
 const NEARLY_FULL = 3 / 4
 /** A search looks at this many entries, and takes the stalest ones until it has a sixteenth of their size. */
-const SAMPLE = { size: 1024, share: 1 / 16 } as const
+const SAMPLE = { size: 1024, share: 1 / 16, largeShards: 16 } as const
 /**
  * An entry is **oversized** above `bytes`, or above `multiple` times the smallest entry if that is more. For every
  * `step`th of that threshold beyond it, its idle time counts once more. At twice the threshold, a minute counts as an
@@ -212,22 +212,34 @@ export class Eviction {
 
   /**
    * Finds the next entries to evict, in a sample that starts at the shard where the last search stopped. The sample is
-   * as good as a random one, because a shard's number says nothing about the age of its keys.
+   * as good as a random one, because a shard's number says nothing about the age of its keys. A few huge entries would
+   * rarely be in it, so it also gets those of the largest shards that it lacks.
    */
   #search(kind: Kind): void {
     const found: Candidate[] = []
     const now = this.#owner.elapsed()
     const requestedBefore = now - REQUEST_MS
-    for (let left = SHARD_COUNT; left > 0 && found.length < SAMPLE.size; left--) {
-      const shard = this.#table.get((this.#hand = (this.#hand + 1) % SHARD_COUNT))
-      if (shard === undefined || !mayHave(shard, kind)) continue
+    const collect = (shard: Shard, minSize: number): void => {
       for (const [key, entry] of shard.copy.entries) {
         const { version, use, usedAt, isTombstone } = entry
         const isFree = shard.get(key) === entry && (this.#requestedAt.get(entry) ?? -Infinity) < requestedBefore
-        if (isFree && (kind === 'tombstone' ? isTombstone : use === USES[kind]))
-          found.push({ shard: shard.id, key, version, use, usedAt, size: sizeOf(key, entry) })
+        if (!isFree || (kind === 'tombstone' ? !isTombstone : use !== USES[kind])) continue
+        const size = sizeOf(key, entry)
+        if (size > minSize) found.push({ shard: shard.id, key, version, use, usedAt, size })
       }
     }
+    let left = SHARD_COUNT
+    for (; left > 0 && found.length < SAMPLE.size; left--) {
+      const shard = this.#table.get((this.#hand = (this.#hand + 1) % SHARD_COUNT))
+      if (shard !== undefined && amountOf(shard, kind) > 0) collect(shard, -1)
+    }
+    const large: Shard[] = []
+    for (; left > 0 && kind !== 'tombstone'; left--) {
+      const shard = this.#table.get((this.#hand + left) % SHARD_COUNT)
+      if (shard !== undefined && amountOf(shard, kind) > OVERSIZED.bytes) large.push(shard)
+    }
+    large.sort((a, b) => amountOf(b, kind) - amountOf(a, kind))
+    for (const shard of large.slice(0, SAMPLE.largeShards)) collect(shard, OVERSIZED.bytes)
     const compare = stalestFirst(found, now)
     found.sort((a, b) => compare(a, b) || a.version - b.version)
     let room = SAMPLE.share * found.reduce((sum, { size }) => sum + size + 1, 0)
@@ -247,7 +259,8 @@ export function stalestFirst(sample: readonly Ranked[], now: number): (a: Ranked
   return (a, b) => stalenessOf(b) - stalenessOf(a)
 }
 
-function mayHave({ copy }: Shard, kind: Kind): boolean {
-  if (kind === 'tombstone') return copy.tombstones > 0
-  return kind === 'unused' ? copy.unusedBytes > 0 : copy.evictableBytes > copy.unusedBytes
+/** Returns the number of a shard's tombstones, or the bytes of its entries of another kind. */
+function amountOf({ copy }: Shard, kind: Kind): number {
+  if (kind === 'tombstone') return copy.tombstones
+  return kind === 'unused' ? copy.unusedBytes : copy.evictableBytes - copy.unusedBytes
 }
