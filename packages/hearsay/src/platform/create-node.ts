@@ -13,7 +13,7 @@ import { applicationId, mayHaveMembers, membersMarker, WorkerSeedSource } from '
 import { nativeSha256 } from './node-crypto.ts'
 import { checkNodeOptions, isLoopbackHost, type NodeOptions, planSocketNode, SHARED_PORT_COUNT } from './options.ts'
 import type { PacketFilter } from './packet-filter.ts'
-import { prepareDataDir, privateKey } from './private-data.ts'
+import { dataDirGuard, prepareDataDir, privateKey } from './private-data.ts'
 import { defaultName, replicaOptions } from './replicas.ts'
 import { SocketHost } from './socket-host.ts'
 
@@ -99,6 +99,7 @@ export async function openNode<const P extends readonly AnyPlugin[] = []>(
   assertNotAborted(options.signal)
   const { plan, seeds, isKeyPrivate, ...checked } = checkNodeOptions(options)
   const dataDir = options.dataDir === undefined ? undefined : await prepareDataDir(options.dataDir, options.logger)
+  const guardPath = dataDir === undefined ? undefined : dataDirGuard(dataDir)
   const advertise = await (checked.advertise === undefined
     ? defaultAdvertiseAddress(checked.bind, seeds, options)
     : resolveAdvertiseAddress(checked.bind, checked.advertise))
@@ -111,7 +112,8 @@ export async function openNode<const P extends readonly AnyPlugin[] = []>(
   const isAddressNew = bind.port === 0 || (isMarked ? !mayHaveMembers(bind) : isLocalSeed && application !== undefined)
   const isGuarded = !isLoopbackHost(advertise.host) && (await isOwnAddress(advertise.host))
   const hasPeers = bind.port === 0 && options.portCount === undefined && (application ?? dataDir) !== undefined
-  const sockets = { ...checked, advertise, isAddressNew, maxWorkers: hasPeers ? SHARED_PORT_COUNT : portCount }
+  const maxWorkers = hasPeers ? SHARED_PORT_COUNT : portCount
+  const sockets = { ...checked, advertise, isAddressNew, maxWorkers, guardPath }
   setSha256(nativeSha256)
   setCrc32(crc32)
   const host = await detached(() => SocketHost.open(sockets, plan.settings.swim.streamTimeoutMs, packetFilter))

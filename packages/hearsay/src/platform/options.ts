@@ -87,6 +87,8 @@ export interface SocketSettings {
   readonly tls: TlsFiles | undefined
   /** How many nodes may share a durable folder. Default: `portCount`. */
   readonly maxWorkers?: number
+  /** Runs before the host opens, lists or changes a path, and throws to prevent that. */
+  readonly guardPath?: ((path: string) => void) | undefined
   /** See `NodeHost.isAddressNew`. Default: whether the port is 0. */
   readonly isAddressNew?: boolean
 }

@@ -2,7 +2,7 @@
 import { randomBytes, randomUUID } from 'node:crypto'
 import { chmodSync, existsSync, readdirSync, realpathSync, statSync } from 'node:fs'
 import { link, rm, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { join, sep } from 'node:path'
 import { HearsayError, shellQuote } from 'hearsay-common'
 import { fileError, isDiskFailure, PRIVATE_FILE_MODE } from 'hearsay-common/io'
 import { createFolder, errorCode, flushFolder, NODE_FILES } from 'hearsay-common/node'
@@ -57,6 +57,21 @@ export async function prepareDataDir(path: string, logger: Logger | undefined): 
     return folder
   } catch (error) {
     throw fileError(error, path)
+  }
+}
+
+/**
+ * Returns a function to call before each use of a path. A user who can write to a parent of the data directory can put
+ * another directory in its place, which must then pass the check that the original has passed. Refusing such parents
+ * instead would refuse shared project folders and Kubernetes volumes.
+ * @param folder - The result of {@link prepareDataDir}.
+ */
+export function dataDirGuard(folder: string): (path: string) => void {
+  const original = statSync(folder, { bigint: true })
+  return (path) => {
+    if (!`${path}${sep}`.startsWith(folder + sep)) return
+    const stats = statSync(folder, { bigint: true, throwIfNoEntry: false })
+    if (stats !== undefined && (stats.dev !== original.dev || stats.ino !== original.ino)) assertPrivate(folder)
   }
 }
 

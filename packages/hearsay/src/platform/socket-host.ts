@@ -33,7 +33,7 @@ export class SocketHost implements NodeHost {
   readonly network: Network
   readonly isAddressNew: boolean
   readonly crypto: HostCrypto = new NodeCrypto()
-  readonly files: FileSystem = NODE_FILES
+  readonly files: FileSystem
   readonly maxHeapBytes: number = oldSpaceBytes()
   readonly #sockets: SocketNetwork
   readonly #driver: TimerDriver
@@ -41,6 +41,7 @@ export class SocketHost implements NodeHost {
   readonly #timers = new Set<Timeout>()
   readonly #afterCallback: (() => void)[] = []
   readonly #sharedFolders: SharedFolders
+  readonly #guard: (path: string) => void
   #isClosed = false
 
   private constructor(
@@ -50,6 +51,8 @@ export class SocketHost implements NodeHost {
     filter: PacketFilter | undefined,
   ) {
     this.isAddressNew = settings.isAddressNew ?? settings.bind.port === 0
+    this.#guard = settings.guardPath ?? (() => {})
+    this.files = settings.guardPath === undefined ? NODE_FILES : guardedFiles(settings.guardPath)
     this.#sharedFolders = new SharedFolders(this, settings.maxWorkers ?? settings.portCount)
     this.#sockets = sockets
     this.#driver = driver
@@ -130,17 +133,20 @@ export class SocketHost implements NodeHost {
     return work
   }
 
-  openStorage(path: string, onFailure: (error: Error) => void, isReplica = false): Promise<ClosableStorage> {
+  async openStorage(path: string, onFailure: (error: Error) => void, isReplica = false): Promise<ClosableStorage> {
+    this.#guard(path)
     return detached(() =>
       isReplica ? this.#sharedFolders.open(path, onFailure) : LmdbStorage.open(path, { onFailure }),
     )
   }
 
-  tryLock(folder: string): Promise<Lock | undefined> {
+  async tryLock(folder: string): Promise<Lock | undefined> {
+    this.#guard(folder)
     return detached(() => tryLock(folder))
   }
 
-  isLocked(folder: string): Promise<boolean> {
+  async isLocked(folder: string): Promise<boolean> {
+    this.#guard(folder)
     return isLocked(folder)
   }
 
@@ -169,6 +175,20 @@ export class SocketHost implements NodeHost {
 
   readonly #runAfterCallback = (): void => {
     for (const action of this.#afterCallback.splice(0)) this.#driver.handleInput(action)
+  }
+}
+
+function guardedFiles(guard: (path: string) => void): FileSystem {
+  const checked = (path: string): string => (guard(path), path)
+  return {
+    ...NODE_FILES,
+    open: async (path, flags) => NODE_FILES.open(checked(path), flags),
+    rename: async (from, to) => NODE_FILES.rename(checked(from), checked(to)),
+    remove: async (path) => NODE_FILES.remove(checked(path)),
+    createFolder: async (path) => NODE_FILES.createFolder(checked(path)),
+    list: async (path) => NODE_FILES.list(checked(path)),
+    listSync: (path) => NODE_FILES.listSync(checked(path)),
+    readFileSync: (path) => NODE_FILES.readFileSync(checked(path)),
   }
 }
 

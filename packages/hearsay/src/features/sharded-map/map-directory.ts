@@ -28,7 +28,7 @@ export class MapDirectory implements Directory {
    */
   busy: string | undefined
   /**
-   * Set once this process's copy has been removed from the disk, for example by a deploy that cleans the application's
+   * Set while this process's copy is not at its path, after a removal, for example by a deploy that cleans the application's
    * folder.
    */
   finding: Finding | undefined
@@ -134,8 +134,7 @@ export class MapDirectory implements Directory {
   }
 
   /**
-   * Checks periodically that the copy's file still exists. The check is needed because writes to a removed file still
-   * succeed.
+   * Checks periodically that the copy's file still exists. The storage notices a removal only when it writes.
    */
   #watch(path: string, id = this.#context.host.files.statSync(path)?.id): void {
     const { host } = this.#context
@@ -143,8 +142,9 @@ export class MapDirectory implements Directory {
     const check = async (): Promise<void> => {
       const status = await host.files.stat(path).catch(() => ({ id }))
       if (this.#isClosed) return
-      if (status?.id === id) this.#watch(path, id)
+      if (status?.id === id) this.finding = undefined
       else this.#onRemoved(path)
+      this.#watch(path, id)
     }
     host.schedule(CHECK_MS, () => void check())
   }
@@ -152,7 +152,7 @@ export class MapDirectory implements Directory {
   #onRemoved(path: string): void {
     if (this.finding !== undefined) return
     const subject = this.#subject
-    const message = `${subject} is no longer stored on this node, because ${path} has been removed or replaced`
+    const message = `${subject} would not be found by a restart, because ${path} has been removed, renamed or replaced`
     const advice =
       'keep the data directory outside the folders that a deploy replaces; a restart then stores the map again, but loses the keys that no other host has'
     this.finding = { code: 'ERR_FILE', message, advice }

@@ -7,6 +7,7 @@ import type { RootDatabase, RootDatabaseOptions } from 'lmdb'
 import type { Lock } from '../../host/host.ts'
 import { RECORDS_FILE } from '../../plugin-api/shared-folder.ts'
 import { openOnThread, type ThreadWriter } from './commit-thread.ts'
+import { FileAnchor } from './file-anchor.ts'
 import { tryLock } from './folder-lock.ts'
 import { keyEncoder, recordEncoder } from './lmdb-codec.ts'
 import { assertIntact, inUseError } from './lmdb-integrity.ts'
@@ -20,6 +21,7 @@ export type LmdbDatabase = RootDatabase<Uint8Array, string | Uint8Array>
 export interface OpenDatabase {
   readonly database: LmdbDatabase
   readonly lock: Lock
+  readonly anchor: FileAnchor
   /** Undefined if commits must use libuv's thread pool. */
   readonly writer: ThreadWriter | undefined
 }
@@ -79,7 +81,7 @@ export async function openDatabase(folder: string): Promise<OpenDatabase> {
     await flushFolder(folder)
     database = open(path)
     assertLayout(readLayout(database, path), path)
-    return { database, lock, writer: await openOnThread(path, THREAD_OPTIONS) }
+    return { database, lock, anchor: new FileAnchor(path), writer: await openOnThread(path, THREAD_OPTIONS) }
   } catch (error) {
     await database?.close()
     await lock?.close()

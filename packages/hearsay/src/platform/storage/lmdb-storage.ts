@@ -1,9 +1,11 @@
 import { scheduler } from 'node:timers/promises'
 import { HearsayError } from 'hearsay-common'
 import { fileError, rethrowLater } from 'hearsay-common/io'
+import { sleep } from 'hearsay-common/node'
 import type { RecordStorage, StorageWrite } from '../../core/record-storage.ts'
 import type { Lock } from '../../host/host.ts'
 import type { ThreadWriter } from './commit-thread.ts'
+import type { FileAnchor } from './file-anchor.ts'
 import { MAX_KEY_LENGTH } from './lmdb-codec.ts'
 import { assertFreeSpace, commit, type LmdbDatabase, type OpenDatabase, openDatabase } from './lmdb-file.ts'
 import { LAYOUT, LAYOUT_KEY } from './lmdb-layout.ts'
@@ -25,11 +27,14 @@ export interface LmdbStorageOptions {
 const FIRST_CHUNK_ENTRIES = 34
 const MAX_CHUNK_ENTRIES = 256
 const MAX_CHUNK_BYTES = 1 << 16
+/** How long a commit waits for a replaced folder to return. A deploy may move it from the old release to the new one. */
+const MOVE = { checks: 20, intervalMs: 50 } as const
 
 /** Stores records in an LMDB file that survives crashes and power loss. See `README.md`. */
 export class LmdbStorage implements RecordStorage {
   readonly #database: LmdbDatabase
   readonly #lock: Lock
+  readonly #anchor: FileAnchor
   readonly #writer: ThreadWriter | undefined
   readonly #folder: string
   readonly #onFailure: (error: HearsayError) => void
@@ -41,9 +46,14 @@ export class LmdbStorage implements RecordStorage {
   #isClosed = false
   #hasFailed = false
 
-  private constructor({ database, lock, writer }: OpenDatabase, folder: string, { onFailure }: LmdbStorageOptions) {
+  private constructor(
+    { database, lock, anchor, writer }: OpenDatabase,
+    folder: string,
+    { onFailure }: LmdbStorageOptions,
+  ) {
     this.#database = database
     this.#lock = lock
+    this.#anchor = anchor
     this.#writer = writer
     this.#folder = folder
     this.#onFailure = onFailure
@@ -94,7 +104,7 @@ export class LmdbStorage implements RecordStorage {
    */
   async retry(): Promise<void> {
     await this.#flushing
-    if (this.#closing === undefined && this.#hasFailed) await assertFreeSpace(this.#folder)
+    if (this.#closing === undefined && this.#hasFailed) await this.#assertWritable()
     if (this.#closing !== undefined || !this.#hasFailed) return
     const committed = this.#commitPending()
     this.#flushing = committed.then(
@@ -124,6 +134,7 @@ export class LmdbStorage implements RecordStorage {
   async #close(): Promise<void> {
     await this.#flushing
     this.#isClosed = true
+    this.#anchor.close()
     await this.#writer?.close()
     await this.#database.close().finally(() => this.#lock.close())
   }
@@ -180,6 +191,24 @@ export class LmdbStorage implements RecordStorage {
   async #commit(writes: WriteBuffer): Promise<void> {
     await (this.#writer?.commit(writes) ?? this.#commitOnPool(writes))
     this.#database.resetReadTxn() // a snapshot from before the commit lacks these writes
+    for (let checks = 0; ; checks++) {
+      const whereabouts = this.#anchor.locate()
+      if (whereabouts === 'reachable') return
+      if (whereabouts === 'removed' || checks === MOVE.checks || this.#closing !== undefined) throw this.#goneError()
+      await sleep(MOVE.intervalMs)
+    }
+  }
+
+  async #assertWritable(): Promise<void> {
+    if (this.#anchor.locate() !== 'reachable') throw this.#goneError()
+    await assertFreeSpace(this.#folder).catch((error: NodeJS.ErrnoException) => {
+      if (error.code !== 'ENOENT') throw error // a folder above the file has been renamed
+    })
+  }
+
+  #goneError(): HearsayError {
+    const advice = 'move it back or restart the process, and keep it outside the folders that a deploy replaces'
+    return new HearsayError('ERR_FILE', `${this.#folder} has been removed or replaced: ${advice}`)
   }
 
   #commitOnPool({ deleted, records }: WriteBuffer): Promise<void> {
@@ -196,8 +225,8 @@ export class LmdbStorage implements RecordStorage {
   async #fail(failure: unknown): Promise<void> {
     this.#hasFailed = true
     const cause = await causeOf(failure)
-    const full: unknown = await assertFreeSpace(this.#folder).catch((error: unknown) => error)
-    this.#onFailure(fileError(full ?? cause, this.#folder))
+    const reason: unknown = await this.#assertWritable().catch((error: unknown) => error)
+    this.#onFailure(fileError(reason ?? cause, this.#folder))
   }
 }
 
