@@ -36,7 +36,12 @@ export function printAs<T extends object>(object: T, view: () => unknown): T {
 /** Turns a property into a getter and a setter. `console.dir()` ignores custom inspection, but calls no getter. */
 function toAccessor(object: object, key: PropertyKey): void {
   let value: unknown = Reflect.get(object, key)
-  Object.defineProperty(object, key, { get: () => value, set: (next: unknown) => void (value = next) })
+  Object.defineProperty(object, key, {
+    get: () => value,
+    set(next: unknown) {
+      value = next
+    },
+  })
 }
 
 /**

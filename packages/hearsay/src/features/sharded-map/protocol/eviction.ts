@@ -234,7 +234,7 @@ export class Eviction {
       if (shard !== undefined && amountOf(shard, kind) > 0) collect(shard, -1)
     }
     const large: Shard[] = []
-    for (; left > 0 && kind !== 'tombstone'; left--) {
+    for (; left > 0; left--) {
       const shard = this.#table.get((this.#hand + left) % SHARD_COUNT)
       if (shard !== undefined && amountOf(shard, kind) > OVERSIZED.bytes) large.push(shard)
     }
