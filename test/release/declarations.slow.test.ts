@@ -39,7 +39,7 @@ async function compile(file: string, text: string): Promise<string[]> {
 describe('the API reports', () => {
   /** Type aliases that only compute other types. The compiler replaces them with their results. */
   const HELPERS =
-    'All AnyNodeOptions ApiOf Extended Intersection ListenersOf NodeWith Observable Section Sections StatsOf ValueOf'
+    'All AnyNodeOptions ApiOf Extended Intersection IteratorFactory ListenersOf NodeWith Observable Section Sections StatsOf ValueOf'
 
   it('list no type that an application cannot import', () => {
     const reports = readdirSync(inProject('api')).map((name) => readFileSync(inProject(`api/${name}`), 'utf8'))

@@ -13,10 +13,13 @@ import {
 } from 'typescript/unstable/sync'
 import { inProject, PROJECT } from '../../support/project.ts'
 
-/** The compiler infers these functions' results again, so it has to name each parameter type and return type. */
+/**
+ * The compiler infers these functions' results again, so it has to name each parameter type and return type.
+ * `expand()` leaves out the methods of Node's `EventEmitter`, whose types hearsay cannot export.
+ */
 const PRELUDE = `
 declare function wrap<A extends readonly unknown[], R>(wrapped: (...args: A) => R): (...args: A) => R
-declare function expand<T>(value: T): T extends unknown ? { [K in keyof T]: T[K] } : never
+declare function expand<T>(value: T): T extends unknown ? { [K in keyof T as Exclude<K, keyof NodeJS.EventEmitter>]: T[K] } : never
 declare function wrapNew<A extends readonly unknown[], R>(wrapped: abstract new (...args: A) => R): (...args: A) => R`
 
 /**

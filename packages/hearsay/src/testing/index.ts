@@ -2,7 +2,7 @@
 export type { Counters } from '../sim/engine/counters.ts'
 export type { SimOptions, Wire } from '../sim/engine/options.ts'
 export type { LayerFactory, NodeState, SimNode } from '../sim/engine/sim-node.ts'
-export type { EventListener, Simulation } from '../sim/engine/simulation.ts'
+export type { LayerEventListener, Simulation } from '../sim/engine/simulation.ts'
 export type {
   ClockFault,
   CorruptionFault,

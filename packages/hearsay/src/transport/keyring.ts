@@ -131,8 +131,6 @@ export function fingerprint(key: Uint8Array): string {
  * Returns the raw bytes of a key.
  *
  * @throws {HearsayError} `ERR_BAD_KEY` unless the key is 16, 24 or 32 bytes long.
- * @example
- * parseKey('BwcHBwcHBwcHBwcHBwcHBw==').length // 16
  */
 export function parseKey(input: KeyInput): Uint8Array {
   if (typeof input !== 'string' && !isUint8Array(input))

@@ -190,14 +190,24 @@ export class KeyvStore {
     })
   }
 
-  /** Lists the keys and values of this adapter's namespace. @throws {HearsayError} `ERR_BAD_OPTION` if it has several. */
-  async *iterator<Value>(): AsyncGenerator<[string, Awaited<Value>], void> {
-    if (this.#isShared) throw badOption(SHARED)
+  /**
+   * Lists the keys and values of this adapter's namespace. Before version 6, each `Keyv` reads this property once, which
+   * tells them apart if they share the adapter. Keyv then filters by the latest namespace, so only that one can list.
+   * @throws {HearsayError} `ERR_BAD_OPTION` for the others.
+   */
+  get iterator(): <Value>() => AsyncGenerator<[string, Awaited<Value>], void> {
+    const namespace = this.#namespace
+    return () => this.#list(namespace)
+  }
+
+  async *#list<Value>(namespace: string | undefined): AsyncGenerator<[string, Awaited<Value>], void> {
+    if (this.#isShared && (this.#isKeyv6 || namespace !== this.#namespace)) throw badOption(SHARED)
     const map = await this.#map.use(async (open) => open)
     map.assertReachable()
     for await (const key of map.keys({ timeoutMs: this.#limits.timeoutMs })) {
       const entry = key.startsWith(this.#prefix) ? await this.#read(key.slice(this.#prefix.length), false) : undefined
-      if (entry !== undefined) yield entry as [string, Awaited<Value>]
+      if (entry === undefined || (this.#isShared && !entry[0].startsWith(`${namespace}:`))) continue
+      yield entry as [string, Awaited<Value>]
     }
   }
 

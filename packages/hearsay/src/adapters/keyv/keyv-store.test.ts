@@ -53,12 +53,15 @@ it('refuses the keys of namespaces that share one store, if only the store could
   await expect(net.settle(open('authors').get('1'))).rejects.toThrow('give each Keyv its own')
 })
 
-it('lists nothing if several namespaces share one store, because Keyv would show the entries of another', async () => {
+it('lists only for the latest of the namespaces that share one store, and never the entries of another', async () => {
   const { net, members } = await start(1)
   const store = new KeyvStore(members[0].map)
-  const [books] = ['books', 'authors'].map((namespace) => new Keyv(store, { namespace }))
-  await net.settle((books as Keyv).set('1', 'book'))
-  await expect(net.settle(store.iterator().next())).rejects.toMatchObject({ code: 'ERR_BAD_OPTION' })
+  const books = new Keyv(store, { namespace: 'books' })
+  const authors = new Keyv(store, { namespace: 'authors' })
+  await net.settle(Promise.all([books.set('authors', 'book'), authors.set('1', 'author')]))
+  const list = (keyv: Keyv) => net.settle(Array.fromAsync(keyv.iterator?.(undefined) ?? []))
+  expect(await list(authors)).toEqual([['1', 'author']])
+  await expect(list(books)).rejects.toMatchObject({ code: 'ERR_BAD_OPTION' })
 })
 
 it("lists and clears neither a limiter's counts nor the application's own keys, also without a namespace", async () => {

@@ -16,7 +16,7 @@ import { Streams } from './streams.ts'
 import { STREAM, World } from './world.ts'
 
 /** Receives each event that a node's protocol stack emits. It is called synchronously. */
-export type EventListener = (node: SimNode, event: LayerEvent) => void
+export type LayerEventListener = (node: SimNode, event: LayerEvent) => void
 
 /**
  * A deterministic discrete-event simulation of a cluster.
@@ -40,7 +40,7 @@ export class Simulation {
   /** The scheduled actions, indexed by id. Ids are reused. */
   readonly #actions: ((() => void) | undefined)[] = []
   readonly #freeActionIds: number[] = []
-  readonly #listeners: EventListener[] = []
+  readonly #listeners: LayerEventListener[] = []
   readonly #crashListeners: ((node: SimNode) => void)[] = []
   readonly #onEmitInvariants: Invariant<Simulation>[] = []
   readonly #periodicInvariants: Invariant<Simulation>[] = []
@@ -179,7 +179,7 @@ export class Simulation {
    * @example
    * sim.onEvent((node, event) => console.log(sim.now, node.index, event.type))
    */
-  onEvent(listener: EventListener): void {
+  onEvent(listener: LayerEventListener): void {
     this.#listeners.push(listener)
   }
 
