@@ -14,17 +14,18 @@ const { values } = parseArgs({
   },
 })
 const { name, http, bind, join } = values
+const key = process.env['HEARSAY_KEY'] // also encrypts the forwarded requests
 
-const node = await createNode({ name, bind, join, tags: { http }, plugins: [ring()] })
+const node = await createNode({ name, bind, join, key, tags: { http }, plugins: [ring()] })
 const counts = new Map<string, number>()
 const counters = node.ring('counters', { state: counts })
 const forward = forwardToOwner(counters, { key: (request) => request.url, onError: (error) => console.error(error) })
 
 const server = createServer((request, response) =>
   forward(request, response, () => {
-    const key = request.url as string
-    if (request.method === 'POST') counts.set(key, (counts.get(key) ?? 0) + 1)
-    response.end(`${JSON.stringify({ count: counts.get(key) ?? 0, owner: name })}\n`)
+    const url = request.url as string
+    if (request.method === 'POST') counts.set(url, (counts.get(url) ?? 0) + 1)
+    response.end(`${JSON.stringify({ count: counts.get(url) ?? 0, owner: name })}\n`)
   }),
 )
 handleShutdown(node, { server })

@@ -1,4 +1,5 @@
 import { type ChildProcess, spawn } from 'node:child_process'
+import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { afterEach, describe, expect, it } from 'vitest'
 import { freePorts } from '../support/free-ports.ts'
@@ -9,7 +10,10 @@ import { waitUntil } from '../support/wait-until.ts'
 const SIZE = 3
 const KEYS = 24
 
-describe('examples/forward-http', () => {
+describe.each([
+  ['without a key', undefined],
+  ['with a key', randomBytes(32).toString('base64')],
+])('examples/forward-http %s', (_name, clusterKey) => {
   const children: ChildProcess[] = []
   afterEach(() => {
     for (const child of children) child.kill('SIGKILL')
@@ -25,7 +29,12 @@ describe('examples/forward-http', () => {
         ...options,
         ...seeds.map((seed) => `--join=${seed}`),
       ]
-      const child = tracked(spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'ignore'] }))
+      const child = tracked(
+        spawn(process.execPath, args, {
+          env: { ...process.env, HEARSAY_KEY: clusterKey },
+          stdio: ['ignore', 'pipe', 'ignore'],
+        }),
+      )
       children[i] = child
       await once(child.stdout, 'data')
     }

@@ -20,7 +20,7 @@ export abstract class BaseRing<
   C extends BaseContext = BaseContext,
 > extends Handle<Events> {
   readonly context: C
-  protected readonly plugin: Context
+  readonly plugin: Context
   /** Notified whenever the ownership or the quorum may have changed. */
   protected readonly waiters: Waiters
   /** The weight that the application wants. This node announces 0 instead while it must own no keys. */

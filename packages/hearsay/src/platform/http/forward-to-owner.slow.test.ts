@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto'
 import { EventEmitter, once } from 'node:events'
 import {
   type ClientRequest,
@@ -15,20 +16,41 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import express, { type Request } from 'express'
 import Fastify, { type FastifyInstance, type FastifyRequest } from 'fastify'
 import { HearsayError } from 'hearsay-common'
-import { afterEach, describe, expect, it } from 'vitest'
+import { afterEach, beforeAll, describe, expect, it } from 'vitest'
 import { freePorts } from '../../../../../test/support/free-ports.ts'
 import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import type { KeyHold, RingMember } from '../../features/ring/api.ts'
-import { ring } from '../../features/ring/index.ts'
+import { type OpenRing, ring } from '../../features/ring/index.ts'
 import type { Member } from '../../node/api.ts'
 import { createNode } from '../create-node.ts'
 import { type ForwardOptions, forwardToOwner } from './index.ts'
 import type { KeyOwners } from './next-hop.ts'
 
+/** The cluster key of the running suite, and the context of a node that has it. */
+let keyed: { readonly key: Uint8Array; readonly plugin: OpenRing['plugin'] } | undefined
+
+/** Runs a suite with plain HTTP, and again with encrypted connections. */
+function describeBoth(name: string, suite: () => void): void {
+  describe(`${name}, without a key`, suite)
+  describe(`${name}, with a key`, () => {
+    beforeAll(async () => {
+      const key = randomBytes(32)
+      const node = await createNode({ bind: '127.0.0.1:0', key, plugins: [ring()] })
+      keyed = { key, plugin: (node.ring('any') as OpenRing).plugin }
+      return () => {
+        keyed = undefined
+        return node.close()
+      }
+    })
+    suite()
+  })
+}
+
 /** One member's view of a ring, which the test sets. `examples/forward-http` is tested with real rings. */
 class View extends EventEmitter {
   /** The HTTP port of the owner of every key. */
   ownerPort: number | 'self' = 'self'
+  readonly plugin = keyed?.plugin
   held = 0
   asked = 0
   eviction = new AbortController()
@@ -110,7 +132,7 @@ async function echoed(...args: Parameters<typeof call>): Promise<Pick<IncomingMe
 
 const failure = (status: number, code: string): unknown[] => [status, expect.stringContaining(`{"code":"${code}"`)]
 
-describe('forwarding', () => {
+describeBoth('forwarding', () => {
   it('passes on the method, the URL, the body, the status and repeated headers', async () => {
     const [entry] = await pair((request, response) => {
       response.writeHead(201, 'Made', { 'set-cookie': ['a=1', 'b=2'], 'x-method': request.method })
@@ -151,10 +173,10 @@ describe('forwarding', () => {
 
   it('reuses its connection to the owner', async () => {
     const [entry, owner] = await pair()
-    let connections = 0
-    owner.server.on('connection', () => connections++)
+    const ports = new Set<unknown>()
+    owner.server.on('connection', ({ remotePort }) => ports.add(remotePort))
     for (let i = 0; i < 20; i++) await call(entry, { method: 'POST' }, 'body')
-    expect(connections).toBe(1)
+    expect(ports.size).toBe(1)
   })
 
   it('removes hop-by-hop headers in both directions, and appends to X-Forwarded-For', async () => {
@@ -359,7 +381,7 @@ describe('holding the key', () => {
   })
 })
 
-describe('retries and errors', () => {
+describeBoth('retries and errors', () => {
   it('stops a request that two members pass back and forth', async () => {
     const [entry, owner] = await pair(echo, { maxHops: 4, timeoutMs: 4000 })
     owner.view.ownerPort = entry.port
@@ -489,7 +511,7 @@ describe('retries and errors', () => {
   })
 })
 
-describe('frameworks', () => {
+describeBoth('frameworks', () => {
   const post = { method: 'POST', path: '/carts/7?x=1', headers: { 'content-type': 'application/json' } }
 
   async function expressSite(name: string, view: KeyOwners, parsesFirst = false): Promise<{ port: number }> {
@@ -526,7 +548,7 @@ describe('frameworks', () => {
   })
 
   it('Express and Fastify forward to each other through a real ring, also after one has left it', async () => {
-    const options = { bind: '127.0.0.1:0', plugins: [ring()] }
+    const options = { bind: '127.0.0.1:0', key: keyed?.key, plugins: [ring()] }
     await using a = await createNode({ name: 'a', ...options })
     await using b = await createNode({ name: 'b', join: a.address, ...options })
     const ringA = a.ring('carts')
@@ -565,7 +587,14 @@ describe('frameworks', () => {
     const start = async (name: string, join: string[], weight: number) => {
       const server = createServer()
       const port = await listen(server)
-      const node = await createNode({ name, bind: '127.0.0.1:0', join, tags: { http: `${port}` }, plugins: [ring()] })
+      const node = await createNode({
+        name,
+        bind: '127.0.0.1:0',
+        join,
+        key: keyed?.key,
+        tags: { http: `${port}` },
+        plugins: [ring()],
+      })
       const pages = node.ring('pages', { weight, state: new Map(), handoffTimeoutMs: 20_000, concurrent: true })
       const forward = forwardToOwner(pages, { key: ({ url }) => url?.split('/')[1] })
       const handle = async (path: string): Promise<string | undefined> => {

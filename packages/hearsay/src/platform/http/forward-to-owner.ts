@@ -11,6 +11,7 @@ import { FrameworkHandlers, type Tracked } from '../lifecycle/framework-handlers
 import { hasBody, readBudget } from './headers.ts'
 import { holdOrLocate, type KeyOwners, trackMembers } from './next-hop.ts'
 import { type Hop, ProxyAgent, relayResponse, sendRequest } from './proxy.ts'
+import { acceptTunnels, canTunnel } from './tunnel.ts'
 
 /** Options for {@link forwardToOwner}. `Request` is the request type of your framework. */
 export interface ForwardOptions<Request = IncomingMessage> {
@@ -35,6 +36,11 @@ export interface ForwardOptions<Request = IncomingMessage> {
    * over most of `timeoutMs`. Default: 16.
    */
   readonly maxHops?: number | undefined
+  /**
+   * Forwards requests as plain HTTP, even if the node has a cluster key. Set it only if a proxy in front of each
+   * member's HTTP port, such as the sidecar of a service mesh, must read the requests. Default: `false`.
+   */
+  readonly insecure?: boolean | undefined
   /**
    * Called for each request that fails on this member. The error's `cause` gives the reason. The client does not see
    * the `cause`.
@@ -92,7 +98,7 @@ const STATUS: Partial<Record<HearsayErrorCode, number>> = {
 /**
  * Creates middleware that serves each HTTP/1.1 request on the member that owns the request's key. On the owner, the
  * middleware calls `next` and holds the key until the response has finished. On any other member, it proxies the
- * request to the owner. Install it before any body parser.
+ * request to the owner, over an encrypted connection if the node has a cluster key. Install it before any body parser.
  *
  * On failure, the middleware responds with the JSON `{ code, message }` and does not call `next`. If the status is 400,
  * 500, 503 or 508, the handler has not run. If it is 502 or 504, the handler may have run.
@@ -112,7 +118,10 @@ export function forwardToOwner<Request extends IncomingMessage | { readonly raw:
   trackMembers(ring)
   frameworks ??= new FrameworkHandlers(HANDLERS)
   const { key: keyOf, port = 'http', timeoutMs = 30_000, maxHops = 16, onError } = options
-  const agent = new ProxyAgent({ keepAlive: true, timeout: IDLE_CONNECTION_MS })
+  const { plugin } = ring as Partial<OpenRing>
+  if (canTunnel(plugin)) acceptTunnels(plugin)
+  const tunnelNode = canTunnel(plugin) && options.insecure !== true ? plugin : undefined
+  const agent = new ProxyAgent(tunnelNode, { keepAlive: true, timeout: IDLE_CONNECTION_MS })
 
   const heldKeys = HELD_KEYS.get(ring) ?? new WeakMap<IncomingMessage, string>()
   HELD_KEYS.set(ring, heldKeys)
@@ -293,6 +302,7 @@ function checkArguments<Request>(ring: KeyOwners | undefined, options: ForwardOp
     port: ['number', 'string'],
     timeoutMs: TIMEOUT,
     maxHops: integers(1),
+    insecure: 'boolean',
     onError: 'function',
   })
   const { key, port } = options

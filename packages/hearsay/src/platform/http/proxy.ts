@@ -1,20 +1,34 @@
-import { Agent, type ClientRequest, type IncomingMessage, request as httpRequest, type ServerResponse } from 'node:http'
+import {
+  Agent,
+  type AgentOptions,
+  type ClientRequest,
+  type IncomingMessage,
+  request as httpRequest,
+  type ServerResponse,
+} from 'node:http'
 import { Socket, type TcpNetConnectOpts } from 'node:net'
+import type { Duplex } from 'node:stream'
 import { finished } from 'node:stream/promises'
 import { HearsayError } from 'hearsay-common'
 import { setTimeout } from 'hearsay-common/node'
 import type { TraceContext } from '../../core/trace-context.ts'
+import { hasKey } from '../../transport/keyring.ts'
+import { EncryptedSocket } from './encrypted-socket.ts'
 import { type Budget, endToEnd, hasBody, requestHeaders } from './headers.ts'
+import { dialTunnel, type TunnelNode } from './tunnel.ts'
 
 /** The connect timeout. It allows for one lost SYN. */
 const CONNECT_TIMEOUT_MS = 2000
+const NO_CONNECTION = 'the owner accepts no HTTP connections'
+const NO_TUNNEL =
+  'the owner accepts no encrypted connections; its HTTP port must lead straight to a process that has the cluster key and has called forwardToOwner()'
 const IDEMPOTENT = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE', 'PUT', 'DELETE'])
 
-/** The destination and settings for forwarding one request. With `agent: false`, the request gets a new connection. */
+/** The destination and settings for forwarding one request. */
 export interface Hop extends Budget {
   readonly host: string
   readonly port: number
-  readonly agent: Agent | false
+  readonly agent: ProxyAgent
   readonly signal: AbortSignal
   /** Replaces the request's trace context. */
   readonly traceContext?: TraceContext | undefined
@@ -41,6 +55,7 @@ export function sendRequest(request: IncomingMessage & { originalUrl?: string },
       path,
       headers: { ...headers, ...hop.traceContext },
     })
+    let isReachable = false
     let isSent = false
     const send = (): void => {
       isSent = true
@@ -51,12 +66,12 @@ export function sendRequest(request: IncomingMessage & { originalUrl?: string },
     const fail = (cause?: unknown): void => {
       upstream.off('close', fail).off('error', fail)
       const isRepeatable = IDEMPOTENT.has(method) && !hasBody(request)
-      if (!isSent) reject(new HearsayError('ERR_UNAVAILABLE', 'the owner accepts no HTTP connections', { cause }))
+      if (!isSent) reject(new HearsayError('ERR_UNAVAILABLE', isReachable ? NO_TUNNEL : NO_CONNECTION, { cause }))
       else if (upstream.reusedSocket && isRepeatable && !signal.aborted)
-        resolve(sendRequest(request, { ...hop, agent: false }))
+        resolve(sendRequest(request, { ...hop, agent: agent.withoutReuse() }))
       else reject(lost(cause))
     }
-    whenConnected(upstream, send)
+    whenConnected(upstream, () => (isReachable = true), send)
     upstream.on('close', fail).on('error', fail)
     upstream.on('error', () => undefined) // once the response has started, it reports the failure
     upstream.on('response', (response) => {
@@ -84,15 +99,18 @@ export async function relayResponse(from: IncomingMessage, to: ServerResponse, i
   }
 }
 
-function whenConnected(upstream: ClientRequest, send: () => void): void {
+/** Only TCP has a timeout of its own. The handshake of a tunnel needs the owner's event loop, which may be busy. */
+function whenConnected(upstream: ClientRequest, onReachable: () => void, send: () => void): void {
   upstream.once('socket', (socket) => {
     if (upstream.reusedSocket) return send()
     const timer = setTimeout(() => upstream.destroy(new Error('connect timed out')), CONNECT_TIMEOUT_MS)
     upstream.once('close', () => timer.close())
-    socket.once('connect', () => {
+    const tcp = socket instanceof EncryptedSocket ? socket.tcp : socket
+    tcp.once('connect', () => {
       timer.close()
-      send()
+      onReachable()
     })
+    socket.once('connect', send)
   })
 }
 
@@ -105,8 +123,34 @@ function lost(cause: unknown): HearsayError {
  * upload and closes the connection early.
  */
 export class ProxyAgent extends Agent {
+  readonly #tunnelNode: TunnelNode | undefined
+  /** The cluster key with which each tunnel was opened. */
+  readonly #keys = new WeakMap<Duplex, Uint8Array>()
+
+  /** @param tunnelNode - The node whose key encrypts the connections. Without it, they are plain HTTP. */
+  constructor(tunnelNode: TunnelNode | undefined, options?: AgentOptions) {
+    super(options)
+    this.#tunnelNode = tunnelNode
+  }
+
+  /** Returns an agent that opens a new connection for each request. */
+  withoutReuse(): ProxyAgent {
+    return new ProxyAgent(this.#tunnelNode)
+  }
+
   override createConnection(options: TcpNetConnectOpts): Socket {
-    return new ReadFirstSocket(options).connect(options)
+    const tcp = new ReadFirstSocket(options).connect(options)
+    if (this.#tunnelNode === undefined) return tcp
+    const key = this.#tunnelNode.keyring.keys[0] as Uint8Array
+    const tunnel = dialTunnel(this.#tunnelNode, key, tcp)
+    this.#keys.set(tunnel, key)
+    return tunnel
+  }
+
+  /** A tunnel is not kept once its key has been removed, because that key may have leaked. */
+  override keepSocketAlive(socket: Duplex): unknown {
+    const key = this.#keys.get(socket)
+    return (key === undefined || hasKey(this.#tunnelNode?.keyring.keys ?? [], key)) && super.keepSocketAlive(socket)
   }
 }
 
