@@ -11,7 +11,7 @@ const APPROXIMATE =
 const NODE_GLOBAL =
   /(?<![.\w$#])(?:(?:Buffer|performance|console)(?=\s*[.(])|Date(?=\s*(?:\.(?!prototype\b)|\(\s*\)))|(?<!new )Date(?=\s*\()|process\.(?:env|nextTick|hrtime|platform|on|cwd)\b|(?:setTimeout|setInterval|setImmediate)(?=\()(?![^\n]*[{}]$)|Math\.random)/gm
 const FAKEABLE =
-  /(?<![.\w$#])(?:(?:set|clear)(?:Timeout|Interval|Immediate)|queueMicrotask|performance|process\.nextTick)(?![\w$])/g
+  /(?<!override )(?<![.\w$#])(?:(?:set|clear)(?:Timeout|Interval|Immediate)|queueMicrotask|performance|process\.nextTick)(?![\w$])/g
 const REAL_TIME_IMPORT = /^import \{([^}]*)\} from 'hearsay-common\/node'/gm
 const POWER = /\*\*/g
 const PACKED_LINE = /\b(?:const|let) \[[\w, ]+\] = \[(?!\.\.\.).*(?<!\.map\(.*)\]$|\.\.\.\{/gm

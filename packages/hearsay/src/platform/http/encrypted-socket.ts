@@ -17,7 +17,7 @@ export interface Greeting {
   /** The text that the reply starts with. It is followed by a length and a handshake message. */
   readonly head: string
   /** Completes the handshake. Throws if the message is not authentic. */
-  accept(message: Buffer): RecordCipher
+  readonly accept: (message: Buffer) => RecordCipher
 }
 
 /**
@@ -67,7 +67,7 @@ export class EncryptedSocket extends Socket {
   }
 
   override _write(chunk: Buffer | string, encoding: BufferEncoding, callback: Callback): void {
-    this._writev([{ chunk, encoding }], callback)
+    this['_writev']([{ chunk, encoding }], callback)
   }
 
   override _writev(chunks: { chunk: Buffer | string; encoding: BufferEncoding }[], callback: Callback): void {
@@ -89,6 +89,9 @@ export class EncryptedSocket extends Socket {
   }
 
   override _destroy(error: Error | null, callback: Callback): void {
+    // Node.js ends its own error responses, such as 431, by destroying the socket. Plain TCP reports that as an end.
+    const isIntact = this.#cipher !== undefined && this.#input !== 'cut' && this.#tcp.writableLength === 0
+    if (isIntact && this.#tcp.writable) this.#tcp.write(this.#encrypt(new Uint8Array(0)))
     this.#tcp.destroy()
     super['_destroy'](error, callback)
   }
@@ -173,7 +176,10 @@ export class EncryptedSocket extends Socket {
 
   #onRecord(cipher: RecordCipher, record: Buffer): void {
     const plain = cipher.decrypt(record)
-    if (plain === undefined) return void this.destroy(new Error('an encrypted record is not authentic'))
+    if (plain === undefined) {
+      this.#input = 'cut'
+      return void this.destroy(new Error('an encrypted record is not authentic'))
+    }
     this.#plainBytesRead += plain.length
     if (plain.length === 0) {
       this.#input = 'ended'

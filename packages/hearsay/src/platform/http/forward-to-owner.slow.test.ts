@@ -203,8 +203,11 @@ describeBoth('forwarding', () => {
     const padded = (length: number) => ({
       headers: { host: 'shop', ...Object.fromEntries(Array.from({ length }, (_, i) => [`p${i}`, '1'])) },
     })
-    expect(await call(entry, padded(1000))).toEqual(failure(400, 'ERR_TOO_LARGE'))
+    expect(await call(entry, padded(1000))).toEqual([431, '']) // Node.js refuses these itself
+    expect(await call(entry, padded(300))).toEqual(failure(400, 'ERR_TOO_LARGE'))
     owner.server.maxHeadersCount = 50
+    expect(await call(entry, padded(200))).toEqual([431, ''])
+    owner.server.maxHeadersCount = 1000
     expect((await echoed(entry, padded(200))).headers['x-forwarded-for']).toBe('127.0.0.1')
   })
 

@@ -191,7 +191,7 @@ describe('a tunnel', () => {
     await text(await send(entry))
     await waitUntil(
       'the connection closes',
-      async () => (await promisify(owner.server.getConnections).call(owner.server)) === 0,
+      async () => (await promisify(owner.server.getConnections.bind(owner.server))()) === 0,
     )
     expect([await text(await send(entry, 'again')), errors, entry.errors]).toEqual(['again', [], []])
   })
