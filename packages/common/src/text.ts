@@ -88,20 +88,6 @@ export function trimFloatNoise(value: number): number {
   return Number(value.toPrecision(12))
 }
 
-const UNIT_MS = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 } as const
-const DURATION = /^(.*?)(ms|s|m|h)?$/s
-
-/** The unit in which {@link parseDuration} returns its result. It is also the unit of any input that has no suffix. */
-export type DurationUnit = 'ms' | 's'
-
-/** Parses a duration such as `500ms`, `2s`, `5m` or `1h`. Returns undefined for any other text. */
-export function parseDuration(text: string, unit: DurationUnit): number | undefined {
-  const [, digits = '', suffix] = DURATION.exec(text) ?? []
-  const amount = digits.trim() === '' ? Number.NaN : Number(digits)
-  const value = suffix === undefined ? amount : (amount * UNIT_MS[suffix as keyof typeof UNIT_MS]) / UNIT_MS[unit]
-  return Number.isFinite(value) ? value : undefined
-}
-
 /**
  * Copies a string, so that a substring does not keep its source in memory. For example, V8 retains a whole request
  * header for as long as any substring of the header is in use.

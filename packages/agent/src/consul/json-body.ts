@@ -1,5 +1,4 @@
-import { errorMessage } from 'hearsay-common'
-import { parseGoDuration } from './go-duration.ts'
+import { errorMessage, parseGoDuration } from 'hearsay-common'
 import { ConsulError, type ConsulRequest } from './route.ts'
 import { checkBodyScope } from './scopes.ts'
 

@@ -1,4 +1,4 @@
-import { parseGoDuration } from './go-duration.ts'
+import { parseGoDuration } from 'hearsay-common'
 import { ConsulError, type ConsulRequest } from './route.ts'
 
 type HasQuery = Pick<ConsulRequest, 'query'>

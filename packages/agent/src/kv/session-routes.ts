@@ -1,6 +1,6 @@
 import { aclFilterHeader, hasRuleFor } from '../consul/acl.ts'
 import { nodeNameOf } from '../consul/catalog-selection.ts'
-import { parseGoDuration } from '../consul/go-duration.ts'
+import { parseGoDuration } from 'hearsay-common'
 import { jsonBody, JsonFields } from '../consul/json-body.ts'
 import { requireRest } from '../consul/query.ts'
 import { ConsulError, type ConsulRequest, type ConsulResponse, type ConsulRoute } from '../consul/route.ts'

@@ -1,6 +1,6 @@
-import { closeSync, constants, openSync, readFileSync, readSync, statSync } from 'node:fs'
+import { closeSync, constants, openSync, readSync, statSync } from 'node:fs'
+import { checkFileSize, decodeText, FILE_LIMITS, type FileKind, readTextFile } from '../node/text-file.ts'
 
-const MAX_PIPE_BYTES = 1 << 20
 const PIPE_TIMEOUT_MS = 10_000
 const POLL_MS = 10
 
@@ -20,11 +20,11 @@ export function refuseNewPipes(): void {
  * Reads a file whose path comes from the configuration. The file may be a pipe, as in `--key-file <(command)`. @throws
  * {Error}
  */
-export function readConfiguredFile(path: string): string {
+export function readConfiguredFile(path: string, kind: FileKind = 'configuration'): string {
   const stats = statSync(path)
-  if (stats.isFile() || stats.isDirectory()) return readFileSync(path, 'utf8')
+  if (stats.isFile() || stats.isDirectory()) return readTextFile(path, kind)
   if (!pipes.has(path) && isRunning) throw new Error(`${path} is not a regular file, so it needs a restart`)
-  const text = pipes.get(path) ?? readPipe(path, stats.isFIFO())
+  const text = pipes.get(path) ?? readPipe(path, kind, stats.isFIFO())
   pipes.set(path, text)
   return text
 }
@@ -32,16 +32,16 @@ export function readConfiguredFile(path: string): string {
 /**
  * @param needsWriter - Whether to keep waiting if the pipe is empty and no writer has it open.
  */
-function readPipe(path: string, needsWriter: boolean): string {
+function readPipe(path: string, kind: FileKind, needsWriter: boolean): string {
   const fd = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK)
-  const buffer = Buffer.alloc(MAX_PIPE_BYTES)
+  const buffer = Buffer.alloc(FILE_LIMITS[kind] + 1)
   const neverSet = new Int32Array(new SharedArrayBuffer(4))
   try {
     for (let length = 0, waitedMs = 0; waitedMs < PIPE_TIMEOUT_MS; ) {
       const bytes = readAvailable(fd, buffer.subarray(length))
       length += bytes ?? 0
-      if (length === MAX_PIPE_BYTES) throw new Error(`${path} must have less than ${MAX_PIPE_BYTES} bytes`)
-      if (bytes === 0 && (length > 0 || !needsWriter)) return buffer.toString('utf8', 0, length)
+      checkFileSize(path, length, kind)
+      if (bytes === 0 && (length > 0 || !needsWriter)) return decodeText(path, buffer.subarray(0, length))
       if (bytes) continue
       Atomics.wait(neverSet, 0, 0, POLL_MS)
       waitedMs += POLL_MS

@@ -1,4 +1,5 @@
-import { didYouMean, parseDuration } from '../text.ts'
+import { parseBoolean, parseDuration, splitList, unquote } from '../parse.ts'
+import { didYouMean } from '../text.ts'
 import type { Setting } from './settings.ts'
 
 /**
@@ -49,22 +50,38 @@ export interface SourcedValue {
 /** Settings by key. */
 export type SettingsMap = ReadonlyMap<string, SourcedValue>
 
-/** Parses the values of a flag or an environment variable. @throws {ConfigError} */
-export function parseValue({ kind }: Setting, texts: readonly string[], origin: string): SettingValue {
-  if (kind === 'list' || kind === 'entries') return texts
+/** Parses the values of a flag or an environment variable, or the scalars of a setting in a file. @throws {ConfigError} */
+export function parseValue(setting: Setting, texts: readonly string[], origin: string): SettingValue {
+  const { kind } = setting
+  if (kind === 'list') return texts.flatMap(splitItems)
+  if (kind === 'entries') return texts
   if (kind === 'documents') return texts.map((json) => ({ json, origin }))
   if (kind === 'map') return Object.fromEntries(texts.map((text) => parsePair(text, origin)))
   if (kind === 'sections') return Object.fromEntries(texts.map((name) => [name, {}]))
   const last = texts.at(-1) ?? ''
-  return kind === 'switch' ? parseSwitch(last, origin) : last
+  return kind === 'switch' ? parseSwitch(last, origin) : parseText(setting, last, origin)
 }
 
-/** Splits a comma-separated list. */
-export function splitList(text: string): string[] {
-  return text
-    .split(',')
-    .map((part) => part.trim())
-    .filter((part) => part !== '')
+/** Splits a list. A seed with a command or a path may contain commas and spaces, so it takes the rest of the text. */
+function splitItems(text: string): string[] {
+  const list = unquote(text)
+  const at = list.search(/(?<![^\s,])(?:exec|file):(?!\d+(?![^\s,]))/)
+  return at < 0 ? splitList(list) : [...splitList(list.slice(0, at)), list.slice(at)]
+}
+
+/**
+ * Removes the whitespace and quotes around a value. A name, a label or a path is rejected instead: the cluster or the
+ * data may already exist under the exact text, and the node would silently lose them.
+ */
+function parseText({ key, placeholder }: Setting, text: string, origin: string): string {
+  const value = unquote(text)
+  const isExact = ['name', 'label'].includes(key) || ['FILE', 'DIR'].includes(placeholder)
+  if (value === text || !isExact) return value
+  const extra = text.trim() === text ? 'quotes' : 'whitespace'
+  const problem = text.endsWith('\r')
+    ? 'ends with a carriage return: save the file that sets it with LF line endings'
+    : `has ${extra} around it: remove the ${extra}`
+  throw new ConfigError(origin, `the value ${problem}`) // the value could be a key in the place of a path
 }
 
 /** Returns the error message for an unknown key, with a suggestion and the valid keys. */
@@ -78,10 +95,9 @@ function parsePair(text: string, origin: string): [string, string] {
   return [text.slice(0, equals), text.slice(equals + 1)]
 }
 
-/** Parses a boolean: true, yes, on or 1; false, no, off or 0. @throws {ConfigError} */
 function parseSwitch(text: string, origin: string): boolean {
-  if (['true', 'yes', 'on', '1'].includes(text)) return true
-  if (['false', 'no', 'off', '0'].includes(text)) return false
+  const value = parseBoolean(unquote(text))
+  if (value !== undefined) return value
   throw new ConfigError(origin, `"${text}" must be true or false`)
 }
 
@@ -93,10 +109,7 @@ export function settingValue<T extends SettingValue>(settings: SettingsMap, key:
 /** Returns the value of a setting that must be one of `known`, or undefined if it is not set. @throws {ConfigError} */
 export function oneOf<T extends string>(settings: SettingsMap, key: string, known: readonly T[]): T | undefined {
   const sourced = settings.get(key)
-  if (sourced === undefined) return undefined
-  return (
-    known.find((candidate) => candidate === sourced.value) ?? rejectValue(sourced, key, sourced.value as string, known)
-  )
+  return sourced && choose(sourced, key, sourced.value as string, known)
 }
 
 /** Like {@link oneOf}, for a list setting. @throws {ConfigError} */
@@ -107,22 +120,22 @@ export function listOf<T extends string>(
 ): readonly T[] | undefined {
   const sourced = settings.get(key)
   const values = sourced?.value as readonly string[] | undefined
-  return values?.map(
-    (value) =>
-      known.find((candidate) => candidate === value) ?? rejectValue(sourced as SourcedValue, key, value, known),
-  )
+  return sourced && values?.map((value) => choose(sourced, key, value, known))
 }
 
-function rejectValue({ origin }: SourcedValue, key: string, value: string, known: readonly string[]): never {
+/** Returns the known name that equals `value`, in any case. */
+function choose<T extends string>({ origin }: SourcedValue, key: string, value: string, known: readonly T[]): T {
+  const chosen = known.find((candidate) => candidate.toLowerCase() === value.toLowerCase())
+  if (chosen !== undefined) return chosen
   throw new ConfigError(
     origin,
     `${key} is ${JSON.stringify(value)}, but must be one of ${known.join(', ')}${didYouMean(value, known)}`,
   )
 }
 
-/** Converts the text "off" to `false`. */
+/** Converts "off", "no" and "false", in any case, to `false`. "0" stays, because it can be a port. */
 export function parseOff(text: string | undefined): string | false | undefined {
-  return text === 'off' ? false : text
+  return text !== '0' && parseBoolean(text ?? '') === false ? false : text
 }
 
 /** Returns the value of a numeric setting, or undefined if it is not set. @throws {ConfigError} */
@@ -159,6 +172,6 @@ export function coerceSettings(
 
 function readDuration(key: string, text: string, origin: string): number {
   const ms = parseDuration(text, 'ms')
-  if (ms !== undefined) return Number(ms.toPrecision(15)) // 1.1s is 1100, not 1100.0000000000002
+  if (ms !== undefined) return ms
   throw new ConfigError(origin, `${key} is "${text}", but must be a number of milliseconds or a duration, such as 2s`)
 }

@@ -1,6 +1,7 @@
+import { splitList } from '../parse.ts'
 import { nearest } from '../text.ts'
 import type { Setting } from './settings.ts'
-import { parseValue, type SourcedValue, splitList } from './values.ts'
+import { parseValue, type SourcedValue } from './values.ts'
 
 /** Environment variables, such as `process.env`. */
 export type Environment = Readonly<Record<string, string | undefined>>
@@ -20,14 +21,14 @@ export function readVariables(settings: readonly Setting[], environment: Environ
   return settings.flatMap((setting): [string, SourcedValue][] => {
     const origin = variableName(setting)
     const text = environment[origin]
-    if (text === undefined || text === '') return []
+    if (text === undefined || text.trim() === '') return []
     return [[setting.key, { value: parseValue(setting, splitVariable(setting, text), origin), origin }]]
   })
 }
 
 function splitVariable({ kind }: Setting, text: string): readonly string[] {
   if (kind === 'entries' || kind === 'documents') return text.split('\n').filter((line) => line.trim() !== '') // entries may contain commas
-  return kind === 'text' || kind === 'switch' ? [text] : splitList(text)
+  return kind === 'text' || kind === 'switch' ? [text] : splitList(text, ',')
 }
 
 /**
