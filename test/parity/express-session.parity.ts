@@ -10,6 +10,7 @@ import fastify5 from 'fastify'
 import fastify4 from 'fastify-4'
 import cookie9 from 'fastify-cookie-9'
 import session10 from 'fastify-session-10'
+import session11_1 from 'fastify-session-11.1'
 import { createClient } from 'redis'
 import { SessionStore } from '../../packages/hearsay/src/adapters/express-session/index.ts'
 import { createNode } from '../../packages/hearsay/src/index.ts'
@@ -189,5 +190,6 @@ export const parities: Parity[] = [
   parityOf('express-session 1', onExpress, true),
   parityOf('@fastify/session 10', onFastify(fastify4, cookie9, session10), false),
   parityOf('@fastify/session 11', onFastify(fastify5, cookie11, session11), false),
-  parityOf('@fastify/session 11', onFastify(fastify5, cookie11, session11), true),
+  // version 11.2 refuses connect-redis, which has no compareAndSet()
+  parityOf('@fastify/session 11.1', onFastify(fastify5, cookie11, session11_1), true),
 ]
