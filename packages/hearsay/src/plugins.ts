@@ -97,6 +97,7 @@ export type {
   ShardedMapEntry,
   ShardedMapEvents,
   ShardedMapOptions,
+  ShardedMapScanOptions,
   ShardedMapSetOptions,
 } from './features/sharded-map/api.ts'
 export { shardedMap, type ShardedMapSource } from './features/sharded-map/index.ts'

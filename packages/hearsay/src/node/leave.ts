@@ -80,7 +80,7 @@ export interface Lifecycle {
   timeoutAdvice: string
   logger?: Logger | undefined
   /** The node's timers, which may run in virtual time. */
-  timers?: Scheduler | undefined
+  timers?: (Scheduler & { now(): number }) | undefined
   /**
    * The shutdown steps that run before the HTTP servers close. These steps stop other members from sending requests to
    * this node.

@@ -8,7 +8,7 @@ import {
   type CallOptions,
   CONDITIONS,
   fitKey,
-  forEachKey,
+  forEachEntry,
   GENERATION_MARK,
   HASHED,
   MAX_TIMEOUT_MS,
@@ -21,6 +21,7 @@ import {
   SLOW_MS,
   STORE_TIMEOUT,
   StoreMap,
+  USES,
 } from '../../features/sharded-map/index.ts'
 
 /** Options for {@link SessionStore}. */
@@ -299,8 +300,7 @@ export class SessionStore extends Store {
   override clear(callback?: SessionCallback): Promise<void> | undefined {
     const { timeoutMs } = this.#limits
     return this.#run(async () => {
-      this.#map.assertReachable()
-      await forEachKey(this.#map, timeoutMs, async (key) => (await this.#isSession(key)) && this.#destroy(key))
+      await forEachEntry(this.#map.scan({ timeoutMs }), ({ key, use }) => isEvictable(use) && this.#destroy(key))
       this.#map.holder.problems.assertComplete()
     }, callback)
   }
@@ -336,32 +336,41 @@ export class SessionStore extends Store {
 
   async #list(): Promise<ListedSession[]> {
     const sessions: ListedSession[] = []
-    await forEachKey(this.#map, this.#limits.timeoutMs, async (key) => {
-      const session = await this.#load(key, 'listing')
-      const text = session && this.#stored.get(session)?.text
-      if (text) sessions.push({ ...session, id: (key.startsWith(HASHED) && parse(text)[LONG_ID]) || key })
-    })
+    let now = this.#map.now()
+    for await (const page of this.#map.scan({ values: true, timeoutMs: this.#limits.timeoutMs })) {
+      for (const { key, value, version, ttlMs, use } of page) {
+        if (!isEvictable(use)) continue
+        const text = this.#map.service.decode(value) as string
+        const leftMs = timeLeft(ttlMs, (this.#renewing.get(key) ?? -Infinity) - now)
+        if (text === GENERATION_MARK || leftMs <= 0) continue
+        const id = (key.startsWith(HASHED) && parse(text)[LONG_ID]) || key
+        sessions.push({ ...this.#toSession(key, text, version, now, leftMs), id })
+      }
+      now = this.#map.now()
+    }
     return sessions
   }
 
-  async #isSession(key: string): Promise<boolean> {
-    return (await this.#map.peek(key, this.#limits, false))?.isEvictable === true
-  }
-
-  async #load(key: string, reader?: 'client' | 'listing'): Promise<SessionData | null> {
+  async #load(key: string, reader?: 'client'): Promise<SessionData | null> {
     const isForClient = reader === 'client'
     const now = this.#map.now()
     const renewedUntil = this.#renewing.get(key) ?? -Infinity
     const entry = await this.#map.peek(key, this.#limits, isForClient)
     const text = entry?.value as string
-    if (entry === undefined || text === GENERATION_MARK || (reader === 'listing' && !entry.isEvictable)) return null
-    const session = parse(text)
-    const { cookie } = session
-    const leftMs = entry.ttlMs > GRACE_MS ? entry.ttlMs - GRACE_MS : renewedUntil - now
+    if (entry === undefined || text === GENERATION_MARK) return null
+    const leftMs = timeLeft(entry.ttlMs, renewedUntil - now)
     if (leftMs <= 0) return !isForClient || (await this.#end(key, entry.version)) ? null : this.#load(key, 'client')
+    const session = this.#toSession(key, text, entry.version, now, leftMs)
     // A session that has been read is evicted last. The first read is also recorded with a write, because the message
     // that reports a read to the other members can be lost.
     if (entry.isFirstUse) this.#sendRenewal(key, RETURNED)
+    return session
+  }
+
+  /** Parses a stored session, and remembers where it came from. */
+  #toSession(key: string, text: string, version: number, now: number, leftMs: number): SessionData {
+    const session = parse(text)
+    const { cookie } = session
     if (key.startsWith(HASHED)) delete session[LONG_ID]
     let cookieExpiry = expiryOf(session)
     // Move `expires` forward if it has passed or is about to, because Fastify would refuse the session. The stored
@@ -373,7 +382,7 @@ export class SessionStore extends Store {
     const mark = reuseMarkOf(text)
     const start = text[mark.length] === '{' ? `${mark}{` : undefined
     const endsAt = now + leftMs - 1
-    const stored = { key, text: text.slice(mark.length), start, endsAt, version: entry.version, cookieExpiry }
+    const stored = { key, text: text.slice(mark.length), start, endsAt, version, cookieExpiry }
     this.#stored.set(session, stored)
     for (const part of Object.values(session)) if (isObject(part)) this.#storedParts.set(part, stored)
     return session as SessionData
@@ -574,6 +583,15 @@ export class SessionStore extends Store {
     if (ttlMs > this.#longestTtlMs) this.#longestTtlMs = ttlMs
     return ttlMs
   }
+}
+
+/** Returns how long a session has left. In its last {@link GRACE_MS}, only a renewal that is under way keeps it alive. */
+function timeLeft(ttlMs: number, renewedMs: number): number {
+  return ttlMs > GRACE_MS ? ttlMs - GRACE_MS : renewedMs
+}
+
+function isEvictable(use: number): boolean {
+  return use === USES.unused || use === USES.used
 }
 
 function parse(text: string): AnySession {

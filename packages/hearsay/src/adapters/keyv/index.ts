@@ -5,12 +5,13 @@ import {
   CONDITIONS,
   fitKey,
   fitPrefix,
-  forEachKey,
+  forEachEntry,
   HASHED,
   MAX_TIMEOUT_MS,
   MAX_TTL_MS,
   OPERATIONS,
   type OpenShardedMap,
+  type ScannedEntry,
   type ShardedMapSource,
   STORE_TIMEOUT,
   StoreMap,
@@ -106,7 +107,14 @@ export class KeyvStore {
   }
 
   async get<Value>(key: string): Promise<Value | undefined> {
-    return (await this.#read(this.#fit(key), true))?.[1] as Value | undefined
+    const fitted = this.#fit(key)
+    try {
+      const entry = await this.#map.use((map) => map.peek(this.#prefix + fitted, this.#limits, true))
+      return (entry && unwrap(fitted, entry.value, entry.ttlMs))?.[1] as Value | undefined
+    } catch (error) {
+      if (!this.#isKeyv6) for (const listener of this.#errorListeners) listener(error)
+      throw error
+    }
   }
 
   /** @internal Before version 6, Keyv expects a read that fails to count as a miss here. */
@@ -178,13 +186,15 @@ export class KeyvStore {
   /** Deletes the keys of this adapter's namespace. @throws {HearsayError} `ERR_BAD_OPTION` if it has several. */
   clear(): Promise<void> {
     return this.#map.use(async (map) => {
-      const remove = async (key: string): Promise<void> => {
-        if (!key.startsWith(this.#prefix)) return
-        const entry = await map.peek(key, this.#limits, false).catch(() => undefined) // it may be undecodable
-        if (entry === undefined || !isCount(entry)) await map.change(key, DELETE, this.#limits)
+      const remove = (entry: ScannedEntry): unknown => {
+        try {
+          if (isCount(map.service.decode(entry.value), entry.ttlMs)) return undefined
+        } catch {
+          // An undecodable value is deleted too.
+        }
+        return map.change(entry.key, DELETE, this.#limits)
       }
-      if (!this.#isShared)
-        return forEachKey(map, this.#limits.timeoutMs, remove).then(() => map.holder.problems.assertComplete())
+      if (!this.#isShared) return forEachEntry(this.#scan(map), remove).then(() => map.holder.problems.assertComplete())
       map.warn('ERR_BAD_OPTION', SHARED)
       throw badOption(SHARED)
     })
@@ -203,12 +213,18 @@ export class KeyvStore {
   async *#list<Value>(namespace: string | undefined): AsyncGenerator<[string, Awaited<Value>], void> {
     if (this.#isShared && (this.#isKeyv6 || namespace !== this.#namespace)) throw badOption(SHARED)
     const map = await this.#map.use(async (open) => open)
-    map.assertReachable()
-    for await (const key of map.keys({ timeoutMs: this.#limits.timeoutMs })) {
-      const entry = key.startsWith(this.#prefix) ? await this.#read(key.slice(this.#prefix.length), false) : undefined
-      if (entry === undefined || (this.#isShared && !entry[0].startsWith(`${namespace}:`))) continue
-      yield entry as [string, Awaited<Value>]
+    const start = this.#prefix.length
+    for await (const page of this.#scan(map)) {
+      for (const { key, value, ttlMs } of page) {
+        const entry = unwrap(key.slice(start), map.service.decode(value), ttlMs)
+        if (entry !== undefined && (!this.#isShared || entry[0].startsWith(`${namespace}:`)))
+          yield entry as [string, Awaited<Value>]
+      }
     }
+  }
+
+  #scan(map: OpenShardedMap<unknown>): AsyncIterable<ScannedEntry[]> {
+    return map.scan({ prefix: this.#prefix, values: true, timeoutMs: this.#limits.timeoutMs })
   }
 
   /** @throws {HearsayError} `ERR_BAD_OPTION` if the key could belong to any of several namespaces. */
@@ -217,25 +233,19 @@ export class KeyvStore {
     if (this.#isShared && ![...this.#namespaces].some((name) => key.startsWith(`${name}:`))) throw badOption(SHARED)
     return fitKey(key)
   }
+}
 
-  /** Reads an entry with its original key. If the key had to be hashed, the original is stored with the value. */
-  async #read(fitted: string, isUse: boolean): Promise<[key: string, value: unknown] | undefined> {
-    try {
-      const entry = await this.#map.use((map) => map.peek(this.#prefix + fitted, this.#limits, isUse))
-      if (entry === undefined || isCount(entry)) return undefined
-      if (!fitted.startsWith(HASHED)) return [fitted, entry.value]
-      return (typeof entry.value === 'string' ? JSON.parse(entry.value) : entry.value) as [string, unknown]
-    } catch (error) {
-      if (!this.#isKeyv6) for (const listener of this.#errorListeners) listener(error)
-      throw error
-    }
-  }
+/** Returns Keyv's key and value. If the key had to be hashed, the original is stored with the value. */
+function unwrap(fitted: string, value: unknown, ttlMs: number): [key: string, value: unknown] | undefined {
+  if (isCount(value, ttlMs)) return undefined
+  if (!fitted.startsWith(HASHED)) return [fitted, value]
+  return (typeof value === 'string' ? JSON.parse(value) : value) as [string, unknown]
 }
 
 /**
  * Whether an entry belongs to a rate limiter without a prefix, whose keys can look like Keyv's, as the address `::1` does.
  * Keyv never stores a bare number.
  */
-function isCount({ value, ttlMs }: { readonly value: unknown; readonly ttlMs: number }): boolean {
+function isCount(value: unknown, ttlMs: number): boolean {
   return typeof value === 'number' && ttlMs < CACHE_TTL_MS / 2
 }

@@ -93,6 +93,11 @@ export interface ShardedMap<T = unknown> extends Handle<ShardedMapEvents> {
    * const isSold = entry !== undefined && (await stock.set('tea', entry.value - 1, { if: entry.version }))
    */
   getEntry(key: string, options?: RequestOptions): Promise<ShardedMapEntry<T> | undefined>
+  /**
+   * Like {@link get} for up to 100,000 keys, whose reads travel together. Resolves with the values in the order of the
+   * keys. Each key is read by itself, so the values are no snapshot.
+   */
+  getMany(keys: readonly string[], options?: RequestOptions): Promise<(T | undefined)[]>
   /** Replaces a key's value and TTL. Resolves with `false` if the condition `if` does not hold. */
   set(key: string, value: T, options?: ShardedMapSetOptions): Promise<boolean>
   /** Deletes a key, even if its value cannot be decoded. Resolves with whether the key was deleted. */
@@ -119,19 +124,33 @@ export interface ShardedMap<T = unknown> extends Handle<ShardedMapEvents> {
     options?: Omit<ShardedMapSetOptions, 'if'>,
   ): Promise<Omit<ShardedMapEntry<number>, 'version'>>
   /**
-   * Lists the keys, in no particular order. A key that exists throughout is listed once, even if it moves. `timeoutMs`
-   * applies to each page of about 1,000 keys.
+   * Lists the keys, in no particular order. A key that exists throughout is listed once, even if it moves or its owner
+   * fails. A key that is written meanwhile may be listed or not. If some keys cannot be read, the iterator throws.
    */
-  keys(options?: RequestOptions): AsyncIterableIterator<string>
-  /** Resolves with the number of keys. It asks every owner. */
-  size(options?: RequestOptions): Promise<number>
+  keys(options?: ShardedMapScanOptions): AsyncIterableIterator<string>
   /**
-   * Deletes all keys, page by page. A key that is written meanwhile may remain or not. `timeoutMs` applies to each
-   * page.
-   * @throws {HearsayError} `ERR_UNAVAILABLE` if some keys are only on the disks of members that are down. The others
-   *   are deleted.
+   * Like {@link keys}, with each key's value. It is no snapshot: each value was current at some moment of the iteration.
+   *
+   * @example
+   * const node = await createNode({ plugins: [shardedMap()] })
+   * const scores = node.shardedMap<number>('scores')
+   * for await (const [key, score] of scores.entries({ prefix: 'chess:' })) console.log(key, score)
    */
-  clear(options?: RequestOptions): Promise<void>
+  entries(options?: ShardedMapScanOptions): AsyncIterableIterator<[key: string, value: T]>
+  /** Resolves with the number of keys. It asks every owner. */
+  size(options?: ShardedMapScanOptions): Promise<number>
+  /**
+   * Deletes all keys, or all with a prefix, page by page. A key that is written meanwhile may remain or not. After an
+   * error, some keys may have been deleted.
+   * @throws {HearsayError} `ERR_UNAVAILABLE` if some keys are only on the disks of members that are down.
+   */
+  clear(options?: ShardedMapScanOptions): Promise<void>
+}
+
+/** Options for `keys()`, `entries()`, `size()` and `clear()`. `timeoutMs` applies to each page of about 256 KiB. */
+export interface ShardedMapScanOptions extends RequestOptions {
+  /** Selects the keys that start with this text. The owners filter their keys, and have to look at all of them. */
+  readonly prefix?: string | undefined
 }
 
 /** Options for `set()` on a sharded map. */

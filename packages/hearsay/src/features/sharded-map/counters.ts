@@ -3,7 +3,6 @@ import { type CallOptions, MAX_TIMEOUT_MS, type MapClient } from './client.ts'
 import { applyCount, type Count, RecentCounts, readTotal, type Sum, sumOf, type Total } from './count.ts'
 import type { Holder } from './holder.ts'
 import type { MapService } from './map-service.ts'
-import { USES } from './protocol/shard-copy.ts'
 import { shardOf } from './protocol/shards.ts'
 import { COUNTS, isLazy, OPERATIONS, type Operation, plain, readTtl } from './wire.ts'
 
@@ -25,8 +24,6 @@ export interface CountLimits {
   readonly silenceMs: number | undefined
   /** The timeout of `set` and `reset`, which are ordinary writes. */
   readonly writeMs: number | undefined
-  /** Whether the operation is skipped unless a limiter has written the key. */
-  readonly needsCount?: boolean
 }
 
 /** The part of a key's count that this node has counted locally. The key's owner has not confirmed that part yet. */
@@ -81,10 +78,6 @@ export class Counters {
   /** Runs a `count` operation. Resolves with the new count, or for `reset` with the old one. */
   async run(given: string, operation: Operation, limits: CountLimits): Promise<Sum | undefined> {
     const { silenceMs, writeMs } = limits
-    if (limits.needsCount === true) {
-      const [use] = await this.#client.run(given, plain(OPERATIONS.peek), { timeoutMs: writeMs, failsFast: true })
-      if (use !== USES.count) return undefined
-    }
     if (silenceMs === undefined) return (await this.#send(given, operation, EXACT)).sum
     const key = copyString(given)
     const difference = this.#differences.get(key)

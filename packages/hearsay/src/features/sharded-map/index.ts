@@ -19,12 +19,16 @@ import { REPLICATION_EVENTS, REPLICATION_PROTOCOL } from './protocol/protocol.ts
 import { ReplicationLayer } from './protocol/replication-layer.ts'
 import type { Reply } from './protocol/requests.ts'
 import { shardOf } from './protocol/shards.ts'
+import { readScan } from './scan.ts'
+import { serveScan } from './scan-service.ts'
 import { OpenShardedMap } from './sharded-map.ts'
 import { type Batch, KEY_METHOD, NOTHING, RETRY, readBatch, SCAN_METHOD } from './wire.ts'
 
 export type * from './api.ts'
 export { type CallOptions, MAX_TIMEOUT_MS, SLOW_MS } from './client.ts'
 export type { Sum } from './count.ts'
+export { USES } from './protocol/shard-copy.ts'
+export type { ScannedEntry } from './scan.ts'
 export type { OpenShardedMap } from './sharded-map.ts'
 export * from './stores.ts'
 export { CONDITIONS, GENERATION_MARK, MAX_TTL_MS, OPERATIONS, type Operation, reuseMarkOf } from './wire.ts'
@@ -98,9 +102,10 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
       context.hook('drain', async ({ signal: ends }) => {
         for (const map of [...maps.values()]) await map.flush({ signal: ends })
       })
-      calls.handle(SCAN_METHOD, (payload) => {
+      calls.handle(SCAN_METHOD, (payload, { from }) => {
         const reader = new ByteReader(payload)
-        return maps.get(reader.text('a map name'))?.service.scan(reader) ?? NOTHING
+        const holder = maps.get(reader.text('a map name'))?.holder
+        return holder === undefined ? NOTHING : serveScan(holder, readScan(reader), from)
       })
       calls.handle(KEY_METHOD, async (payload, { from }) => {
         const reader = new ByteReader(payload)

@@ -1,10 +1,13 @@
 import { ByteReader, decodeUtf8, HearsayError } from 'hearsay-common'
 import { candidate } from '../../core/placement.ts'
-import { checkKey, MAP_PREFIX, type RingDescription, writerFor } from '../ring/index.ts'
+import type { BaseNode } from '../../node/base-node.ts'
+import { type Lifecycle, lifecycleOf } from '../../node/leave.ts'
+import { checkKey, describeRings, MAP_PREFIX, type RingDescription, writerFor } from '../ring/index.ts'
 import type { RpcApi } from '../rpc/index.ts'
 import { shardOf } from './protocol/shards.ts'
 import { View } from './protocol/view.ts'
-import { encodeBatch, KEY_METHOD, OPERATIONS, plain, readOutcomes, readTtl, STATUSES } from './wire.ts'
+import { SCAN_RETRY_MS, type ScannedEntry, type ScanOptions, type ScanRoute, scanPages } from './scan.ts'
+import { encodeBatch, KEY_METHOD, OPERATIONS, plain, readOutcomes, readTtl, SCANS, STATUSES } from './wire.ts'
 
 const TIMEOUT_MS = 5000
 
@@ -63,6 +66,58 @@ export async function readMapKey(
 export async function deleteMapKey(node: RpcApi, ring: RingDescription, key: string): Promise<boolean> {
   const slot = Number.parseInt(crypto.randomUUID().slice(-12), 16)
   return (await send(node, ring, key, OPERATIONS.revoke, slot))[0] === 1
+}
+
+/**
+ * Describes a sharded map that this node has not opened, by asking all members.
+ *
+ * @throws {HearsayError} `ERR_NOT_FOUND` if no member that has answered has the map open.
+ * @example
+ * const node = await createNode({ plugins: [shardedMap()] })
+ * await node.shardedMap('plans').ready()
+ * console.log((await findMap(node, 'plans')).participants.length)
+ */
+export async function findMap(node: BaseNode & RpcApi, name: string): Promise<RingDescription> {
+  const { rings, silent } = await describeRings(node)
+  const ring = rings.find((one) => one.name === MAP_PREFIX + name)
+  if (ring !== undefined) return ring
+  const maps = rings.filter((one) => one.name.startsWith(MAP_PREFIX)).map((one) => one.name.slice(MAP_PREFIX.length))
+  const known = maps.length === 0 ? '' : `; the maps are: ${maps.join(', ')}`
+  const unknown = silent.length === 0 ? '' : `; no answer from: ${silent.join(', ')}`
+  throw new HearsayError('ERR_NOT_FOUND', `no member reports the sharded map "${name}"${known}${unknown}`)
+}
+
+/**
+ * Lists the entries of a sharded map that this node has not opened, in pages that may be empty. A key that exists
+ * throughout is listed once, or else the iterator throws.
+ *
+ * @throws {HearsayError} `ERR_NOT_FOUND`, `ERR_UNAVAILABLE`, `ERR_TIMEOUT` or `ERR_ABORTED`
+ * @example
+ * const node = await createNode({ plugins: [shardedMap()] })
+ * await node.shardedMap('plans').set('asha', 'team')
+ * for await (const page of scanMap(node, 'plans', { prefix: 'a' })) console.log(page.map(({ key }) => key))
+ */
+export async function* scanMap(
+  node: BaseNode & RpcApi,
+  name: string,
+  options: ScanOptions = {},
+): AsyncGenerator<ScannedEntry[], void> {
+  checkKey(options.prefix ?? '')
+  const host = lifecycleOf(node).timers as NonNullable<Lifecycle['timers']>
+  let ring: RingDescription | undefined = await findMap(node, name)
+  const route: ScanRoute = {
+    map: name,
+    call: node.request.bind(node),
+    now: () => host.now(),
+    placement: () => ring?.placement,
+    needsMerge: () => false,
+    async pause() {
+      if (node.isClosed) throw new HearsayError('ERR_CLOSED', 'the node is closed')
+      await new Promise<void>((resolve) => host.schedule(SCAN_RETRY_MS, resolve))
+      ring = (await describeRings(node)).rings.find((one) => one.name === MAP_PREFIX + name)
+    },
+  }
+  for await (const { entries } of scanPages(route, options.values ? SCANS.entries : SCANS.keys, options)) yield entries
 }
 
 async function send(

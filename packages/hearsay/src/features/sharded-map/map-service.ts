@@ -1,4 +1,4 @@
-import { badOption, type ByteReader, encodeUtf8, HearsayError } from 'hearsay-common'
+import { badOption, encodeUtf8, HearsayError } from 'hearsay-common'
 import type { TraceContext } from '../../core/trace-context.ts'
 import { type Codec, decodeValue, encodeValue } from '../../plugin-api/codec.ts'
 import { HANDLERS, writerFor } from '../ring/index.ts'
@@ -18,7 +18,7 @@ import {
   type Stamp,
   USES,
 } from './protocol/shard-copy.ts'
-import { SHARD_COUNT, shardOf } from './protocol/shards.ts'
+import { shardOf } from './protocol/shards.ts'
 import {
   type Batch,
   CONDITIONS,
@@ -35,15 +35,11 @@ import {
   RETRY,
   REUSE_MARK,
   reuseMarkOf,
-  SCANS,
   STATUSES,
   writeOutcome,
   writeTtl,
 } from './wire.ts'
 
-/** A page ends with the shard in which it reaches this number of keys. */
-const PAGE_KEYS = 1000
-const SHARDS_PER_TURN = 1024
 /** A value longer than this is assumed not to be a number, which saves decoding it. */
 const MAX_NUMBER_BYTES = 1024
 /** How often an owner tries to store the counts that it has kept in memory, in milliseconds. */
@@ -352,69 +348,6 @@ export class MapService {
     if (keys.length > 0) this.#shards.remove(shard, keys)
   }
 
-  /**
-   * Handles a call of `SCAN_METHOD`. The response is empty while this node waits for some shards. Otherwise it has the
-   * digest of the view, the number of owners, the next shard, the number of keys, and for `keys` the keys.
-   */
-  async scan(request: ByteReader): Promise<Uint8Array> {
-    const kind = request.integer('a kind of scan', 0, SCANS.clear)
-    let next = request.integer('a shard', 0, SHARD_COUNT - 1)
-    const { ownership, run } = this.#holder.context
-    const shards = this.#shards
-    const { restoredIn, lazy } = shards
-    // A lazy write is acknowledged before it commits. Its caller expects the scan to include it, so the scan waits
-    // until the pending lazy writes have committed.
-    if (lazy.length > 0) await Promise.all(lazy.map((shard) => new Promise((resolve) => shard.afterPending(resolve))))
-    if (restoredIn === undefined || shards.restoredIn !== restoredIn || !ownership.isReady || !ownership.isInTerm)
-      return NOTHING
-    if (shards.isOverdue) throw this.#holder.problems.unavailable()
-    if (shards.hasUnavailable) return NOTHING
-    const now = this.#now
-    const owners = ownership.placement.candidates.length
-    const keys: string[] = []
-    const writes: Promise<boolean>[] = []
-    let count = 0
-    if (kind === SCANS.size) {
-      count = await this.#countKeys(now)
-      if (shards.restoredIn !== restoredIn) return NOTHING
-      next = SHARD_COUNT
-    }
-    for (; next < SHARD_COUNT && count < PAGE_KEYS; next++) {
-      const copy = shards.local.get(next)?.copy
-      if (copy === undefined || !ownership.isOwner(next)) continue
-      const live = liveKeys(copy, now)
-      count += live.length
-      if (kind === SCANS.keys) keys.push(...live)
-      if (kind !== SCANS.clear || live[0] === undefined) continue
-      const shard = run(() => shards.open(next))
-      if (shard === undefined) return NOTHING
-      if (shards.mayBeSplit) run(() => shards.eviction.limitTombstones(this.#shards.account.maxTombstones, live.length))
-      const stamp = shards.nextStamp(shard)
-      const change = {
-        ...stamp,
-        entries: live.map((key) => [key, this.#holder.tombstones.create(stamp)] as const),
-        result: undefined,
-      }
-      writes.push(new Promise((resolve) => run(() => shards.write(shard, change, resolve))))
-    }
-    if ((await Promise.all(writes)).includes(false)) return NOTHING
-    const writer = writerFor()
-    for (const number of [restoredIn.digest, owners, next, count]) writer.integer(number)
-    for (const key of keys) writer.text(key)
-    return writer.toBytes()
-  }
-
-  async #countKeys(now: number): Promise<number> {
-    const { ownership, host } = this.#holder.context
-    let count = 0
-    let shards = 0
-    for (const { id, copy } of this.#shards.local) {
-      if (ownership.isOwner(id)) count += copy.nextExpiry > now ? copy.size : liveKeys(copy, now).length
-      if (++shards % SHARDS_PER_TURN === 0) await new Promise<void>((resolve) => host.defer(resolve))
-    }
-    return count
-  }
-
   #describe(entry: Entry | undefined, now: number, { type }: Pick<Operation, 'type'>): Uint8Array {
     if (entry === undefined || entry.isTombstone) return NOTHING
     const writer = writerFor()
@@ -570,12 +503,6 @@ function isEvictable(type: number): boolean {
  */
 function isOfStore({ type }: Operation): boolean {
   return isEvictable(type) || type === OPERATIONS.renew
-}
-
-function liveKeys(copy: LocalShard['copy'], now: number): string[] {
-  const keys: string[] = []
-  for (const [key, { isTombstone, expiresAt }] of copy.entries) if (!isTombstone && expiresAt > now) keys.push(key)
-  return keys
 }
 
 /** Returns a value as JSON for people. Maps, sets and bytes become arrays, and big integers strings. */

@@ -19,9 +19,15 @@ import { graceOf } from '../../node/startup/protocol/env.ts'
 import { encodeValue } from '../../plugin-api/codec.ts'
 import type { Context } from '../../plugin-api/context.ts'
 import { Handle } from '../../plugin-api/handle.ts'
-import { checkKey, DEFAULT_TIMEOUT_MS, emptyRing, writerFor } from '../ring/index.ts'
-import { RemoteError, type RequestOptions } from '../rpc/index.ts'
-import type { ShardedMap, ShardedMapEntry, ShardedMapEvents, ShardedMapSetOptions } from './api.ts'
+import { checkKey, DEFAULT_TIMEOUT_MS, emptyRing } from '../ring/index.ts'
+import type { RequestOptions } from '../rpc/index.ts'
+import type {
+  ShardedMap,
+  ShardedMapEntry,
+  ShardedMapEvents,
+  ShardedMapScanOptions,
+  ShardedMapSetOptions,
+} from './api.ts'
 import { type CallOptions, MAX_TIMEOUT_MS, MapClient } from './client.ts'
 import type { Connections } from './connections.ts'
 import { readSum, type Sum } from './count.ts'
@@ -30,20 +36,11 @@ import type { Holder } from './holder.ts'
 import type { MapService } from './map-service.ts'
 import { tooLarge } from './memory.ts'
 import { MAX_COPIED_BYTES, USES } from './protocol/shard-copy.ts'
-import { SHARD_COUNT, shardOf } from './protocol/shards.ts'
-import {
-  CONDITIONS,
-  isYes,
-  MAX_TTL_MS,
-  OPERATIONS,
-  type Operation,
-  plain,
-  readTtl,
-  SCAN_METHOD,
-  SCANS,
-} from './wire.ts'
+import { SCAN_RETRY_MS, type ScannedEntry, type ScanOptions, type ScanPage, type ScanRoute, scanPages } from './scan.ts'
+import { CONDITIONS, isYes, MAX_TTL_MS, OPERATIONS, type Operation, plain, readTtl, SCANS } from './wire.ts'
 
-const SCAN_RETRY_MS = 100
+/** The most keys of one `getMany()`, which starts all of its reads at once. */
+const MAX_MANY = 100_000
 const GET = plain(OPERATIONS.get)
 const PEEK = plain(OPERATIONS.peek)
 const USE = plain(OPERATIONS.use)
@@ -54,14 +51,8 @@ const WAIT: Rules<RequestOptions> = { signal: SIGNAL, timeoutMs: numbers(1, MAX_
 const RULES = {
   set: { ...WAIT, ttlMs: TTL, if: [choices('absent', 'present'), VERSION] } as Rules<ShardedMapSetOptions>,
   change: { ...WAIT, if: VERSION } as Rules<ShardedMapSetOptions>,
+  scan: { ...WAIT, prefix: 'string' } as Rules<ShardedMapScanOptions>,
   increment: { ...WAIT, ttlMs: TTL } as Rules<ShardedMapSetOptions>,
-}
-
-/** One page of a scan, from all owners. */
-interface Page {
-  readonly next: number
-  readonly count: number
-  readonly keys: readonly string[]
 }
 
 /** A sharded map on one node. The methods that are not part of {@link ShardedMap} are for the stores. */
@@ -96,6 +87,16 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
 
   getEntry(key: string, options: RequestOptions = NO_OPTIONS): Promise<ShardedMapEntry<T> | undefined> {
     return this.#read(key, options, this.#readEntry)
+  }
+
+  async getMany(keys: readonly string[], options: RequestOptions = NO_OPTIONS): Promise<(T | undefined)[]> {
+    this.#check('', options, WAIT)
+    checkValue('keys', keys, { expected: 'an array of strings', test: Array.isArray })
+    if (keys.length > MAX_MANY)
+      throw new HearsayError('ERR_TOO_LARGE', `getMany() has ${keys.length} keys, but the limit is ${MAX_MANY}`)
+    for (const key of keys) checkKey(key)
+    const responses = await Promise.all(keys.map(async (key) => this.#client.run(key, GET, options)))
+    return responses.map(this.#readValue)
   }
 
   async set(key: string, value: T, options: ShardedMapSetOptions = NO_OPTIONS): Promise<boolean> {
@@ -217,25 +218,29 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     this.#client.close()
   }
 
-  keys(options: RequestOptions = {}): AsyncIterableIterator<string> {
-    this.assertOpen()
-    return this.#keys(checkOptions(options, WAIT))
+  keys(options: ShardedMapScanOptions = NO_OPTIONS): AsyncIterableIterator<string> {
+    return flatten(this.#pages(SCANS.keys, this.#checkScan(options)), ({ key }) => key)
   }
 
-  async *#keys(options: RequestOptions): AsyncIterableIterator<string> {
-    for (let from = 0; from < SHARD_COUNT; ) {
-      const { next, keys } = await this.#scan(SCANS.keys, from, options)
-      yield* keys.filter((key) => shardOf(key) < next) // some owners have got further
-      from = next
-    }
+  entries(options: ShardedMapScanOptions = NO_OPTIONS): AsyncIterableIterator<[key: string, value: T]> {
+    const pages = this.#pages(SCANS.entries, this.#checkScan(options))
+    return flatten(pages, ({ key, value }) => [key, this.service.decode(value) as T])
   }
 
-  async size(options: RequestOptions = {}): Promise<number> {
-    return (await this.#scan(SCANS.size, 0, options)).count
+  /** @internal Lists the entries for a store, page by page. It fails at once if this node knows that it is cut off. */
+  async *scan(options: ScanOptions): AsyncGenerator<ScannedEntry[], void> {
+    this.assertReachable()
+    for await (const { entries } of this.#pages(options.values ? SCANS.entries : SCANS.keys, options)) yield entries
   }
 
-  async clear(options: RequestOptions = {}): Promise<void> {
-    for (let from = 0; from < SHARD_COUNT; ) from = (await this.#scan(SCANS.clear, from, options)).next
+  async size(options: ShardedMapScanOptions = NO_OPTIONS): Promise<number> {
+    let size = 0
+    for await (const { count } of this.#pages(SCANS.size, this.#checkScan(options))) size += count
+    return size
+  }
+
+  async clear(options: ShardedMapScanOptions = NO_OPTIONS): Promise<void> {
+    await Array.fromAsync(this.#pages(SCANS.clear, this.#checkScan(options)))
     this.holder.problems.assertComplete()
   }
 
@@ -287,55 +292,41 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     return this.#client.run(key, { type, condition, ttlMs, argument }, options)
   }
 
-  /** Asks all owners for one page, until their answers come from the same view. */
-  async #scan(kind: number, from: number, options: RequestOptions): Promise<Page> {
-    const { context } = this.holder
-    const { host, ownership, settings, call } = context
-    const { signal, timeoutMs = DEFAULT_TIMEOUT_MS } = checkOptions(options, WAIT)
-    const deadline = host.now() + timeoutMs
-    const writer = writerFor(this.name)
-    writer.integer(kind)
-    writer.integer(from)
-    const ask = async (owner: string): Promise<ByteReader | undefined> => {
-      const limits = { signal, timeoutMs: Math.max(1, deadline - host.now()) }
-      const response = await call(owner, SCAN_METHOD, writer.toBytes(), limits).catch((error: unknown) =>
-        error instanceof RemoteError || signal?.aborted === true ? rethrow(error) : undefined,
-      )
-      return response === undefined || response.length === 0 ? undefined : new ByteReader(response)
-    }
-    const isInOrder = from > 0 || (await this.#client.flush({ signal, timeoutMs }))
-    do {
+  /** Starts once this node's earlier operations have ended, so that the scan includes them. */
+  async *#pages(kind: number, options: ScanOptions): AsyncGenerator<ScanPage, void> {
+    const { holder } = this
+    const { context } = holder
+    const { host, ownership, call } = context
+    const { signal, timeoutMs = DEFAULT_TIMEOUT_MS } = options
+    if (!(await this.#client.flush({ signal, timeoutMs })) && signal?.aborted !== true) {
       this.assertOpen()
-      const { candidates } = ownership.placement
-      const isEmpty = candidates.length === 0 && ownership.isReady && context.hasQuorum() && !this.holder.expectsOwner
-      if (isEmpty || context.isRefusing()) throw emptyRing(context)
-      const page = isInOrder ? combine(await Promise.all(candidates.map(({ name }) => ask(name)))) : undefined
-      if (page !== undefined) return page
-      await this.holder.nextChange({ signal, timeoutMs: SCAN_RETRY_MS })
-      if (signal?.aborted === true)
-        throw new HearsayError('ERR_ABORTED', 'the operation was aborted', { cause: signal.reason })
-    } while (host.now() < deadline)
-    throw new HearsayError('ERR_TIMEOUT', `not every owner of ${settings.subject} had its keys within ${timeoutMs} ms`)
+      const problem = `this node's earlier operations on ${this.service.subject} have not ended`
+      throw new HearsayError('ERR_TIMEOUT', `${problem} within ${timeoutMs} ms`)
+    }
+    const route: ScanRoute = {
+      map: this.name,
+      call,
+      now: () => host.now(),
+      placement: () => {
+        this.assertOpen()
+        const { placement, isReady } = ownership
+        const isEmpty = placement.candidates.length === 0 && isReady && context.hasQuorum() && !holder.expectsOwner
+        if (isEmpty || context.isRefusing()) throw emptyRing(context)
+        return ownership.hasJoined && !holder.isCutOff ? placement : undefined
+      },
+      needsMerge: (owner) => owner !== ownership.self.name && holder.shards.hasRunWithout(owner),
+      pause: () => holder.nextChange({ signal, timeoutMs: SCAN_RETRY_MS }),
+    }
+    yield* scanPages(route, kind, options)
+  }
+
+  #checkScan(options: ShardedMapScanOptions): ShardedMapScanOptions {
+    this.#check('', options, RULES.scan)
+    checkKey(options.prefix ?? '')
+    return { ...options }
   }
 }
 
-function combine(answers: readonly (ByteReader | undefined)[]): Page | undefined {
-  const digests = new Set<number>()
-  const page = { next: SHARD_COUNT, count: 0, keys: [] as string[] }
-  for (const reader of answers) {
-    if (reader === undefined) return undefined
-    digests.add(reader.integer('a digest'))
-    if (reader.integer('the number of owners') !== answers.length) return undefined
-    page.next = Math.min(page.next, reader.integer('a shard', 1, SHARD_COUNT))
-    page.count += reader.integer('the number of keys')
-    while (!reader.isAtEnd) page.keys.push(reader.text('a key'))
-  }
-  return digests.size === 1 ? page : undefined
-}
-
-/** No code of the application runs on the owner, so its errors are hearsay's own. */
-function rethrow(error: unknown): never {
-  throw error instanceof RemoteError
-    ? new HearsayError(error.code as HearsayErrorCode, error.message, { cause: error })
-    : error
+async function* flatten<R>(pages: AsyncIterable<ScanPage>, read: (entry: ScannedEntry) => R): AsyncIterableIterator<R> {
+  for await (const { entries } of pages) for (const entry of entries) yield read(entry)
 }

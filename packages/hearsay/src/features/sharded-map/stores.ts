@@ -15,6 +15,8 @@ import type { ShardedMap } from './api.ts'
 import { MAX_TIMEOUT_MS, MOVING_MS, SLOW_MS } from './client.ts'
 import { prefixOf, SEPARATOR, type Sum } from './count.ts'
 import type { CountLimits } from './counters.ts'
+import { USES } from './protocol/shard-copy.ts'
+import type { ScannedEntry } from './scan.ts'
 import type { OpenShardedMap } from './sharded-map.ts'
 import { COUNTS, MAX_TTL_MS, OPERATIONS, type Penalty } from './wire.ts'
 
@@ -26,7 +28,7 @@ export const HASHED = 'sha256:'
 /** A prefix and a key of these lengths, in UTF-16 code units, always fit in a map's key together. */
 const MAX_LENGTH = { prefix: 100, key: 230 } as const
 const MAX_CHILDREN = 64
-/** How many keys {@link forEachKey} works on at once. */
+/** How many keys {@link forEachEntry} works on at once. */
 const BATCH = 100
 
 /** The options of the stores for rate limiters. */
@@ -119,17 +121,12 @@ export function fitPrefix(prefix: string): string {
   return prefix.length > MAX_LENGTH.prefix ? hashOf(prefix) : fitKey(prefix)
 }
 
-/** Runs an action on each key of a map, for several keys at once. */
-export async function forEachKey(
-  map: OpenShardedMap<unknown>,
-  timeoutMs: number | undefined,
-  action: (key: string) => unknown,
+/** Runs an action on each entry of a scan, for several entries at once. */
+export async function forEachEntry(
+  pages: AsyncIterable<ScannedEntry[]>,
+  action: (entry: ScannedEntry) => unknown,
 ): Promise<void> {
-  const keys: string[] = []
-  map.assertReachable()
-  for await (const key of map.keys({ timeoutMs }))
-    if (keys.push(key) === BATCH) await Promise.all(keys.splice(0).map(action))
-  await Promise.all(keys.map(action))
+  for await (const page of pages) while (page.length > 0) await Promise.all(page.splice(-BATCH).map(action))
 }
 
 /** The counts of one rate limiter, under `PREFIX|KEY`. A client's window starts with its first request. */
@@ -201,13 +198,15 @@ export class Limiter {
 
   resetAll(): Promise<void> {
     const operation = { type: OPERATIONS.count, condition: COUNTS.reset, ttlMs: Infinity }
-    const isOwn = (key: string): boolean => prefixOf(key) === this.#start
+    // Without a prefix, any key looks like this limiter's own.
+    const isOwn = ({ key, use }: ScannedEntry): boolean =>
+      prefixOf(key) === this.#start && (this.#start !== '' || use === USES.count)
     const { writeMs = DEFAULT_TIMEOUT_MS } = this.#limits
-    const limits = { ...this.#limits, needsCount: this.#start === '' } // without a prefix, any key looks like its own
     return this.#map.use(async (map) => {
       map.assertReachable()
       await map.flush({ timeoutMs: writeMs }) // so that the owners know this process's keys
-      await forEachKey(map, writeMs, (key) => isOwn(key) && map.count(key, operation, limits))
+      const pages = map.scan({ prefix: this.#start, timeoutMs: writeMs })
+      await forEachEntry(pages, (entry) => isOwn(entry) && map.count(entry.key, operation, this.#limits))
     })
   }
 

@@ -44,8 +44,8 @@ export const OPERATIONS = {
   increment: 12,
   count: 13,
 } as const
-/** The operations on all keys. */
-export const SCANS = { keys: 0, size: 1, clear: 2 } as const
+/** The operations on all keys. Version 0.6 used the lower numbers for another format, and refuses these. */
+export const SCANS = { keys: 3, entries: 4, size: 5, clear: 6 } as const
 /** The conditions of a write. A higher number is a version. */
 export const CONDITIONS = { always: 0, absent: 1, present: 2, notDestroyed: 3 } as const
 /** The kinds of `count` operation. The kind is sent in the operation's `condition` field. */

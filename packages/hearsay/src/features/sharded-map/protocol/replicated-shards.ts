@@ -1,4 +1,3 @@
-import type { Ballot } from '../../../core/ports.ts'
 import type { Account } from './budget.ts'
 import type { Eviction } from './eviction.ts'
 import type { Link, WriteMode } from './link.ts'
@@ -8,8 +7,9 @@ import type { OnCommit, Shard, ShardTable } from './shard-table.ts'
 import type { View, ViewMember } from './view.ts'
 
 /** A member's copy of a shard, as the map sees it. */
-export interface LocalShard extends Pick<Shard, 'id' | 'bytes' | 'get' | 'keys' | 'hasPending' | 'afterPending'> {
-  readonly copy: Readonly<Pick<Shard['copy'], 'entries' | 'size' | 'tombstones' | 'nextExpiry'>>
+export interface LocalShard
+  extends Pick<Shard, 'id' | 'bytes' | 'get' | 'keys' | 'acknowledgedEntries' | 'hasPending' | 'afterPending'> {
+  readonly copy: Readonly<Pick<Shard['copy'], 'entries' | 'bytes' | 'size' | 'tombstones' | 'nextExpiry'>>
   /** On the owner: the other members that have a copy. */
   readonly backups: readonly Readonly<Pick<Link, 'name' | 'fullPools' | 'backlog' | 'isClosed'>>[]
 }
@@ -26,15 +26,8 @@ export interface ReplicatedShards {
     }
   /** The number of this node's writes that are not on all holders yet, and the memory that they will add. */
   readonly pending: { readonly writes: number; readonly bytes: number }
-  /** The shards with writes that have been answered, but are not on all holders yet. */
-  readonly lazy: readonly LocalShard[]
   /** The view under which this node writes. */
   readonly view: View | undefined
-  /**
-   * The number and digest of the current view change. Undefined until this node has taken over each of its shards that
-   * has a reachable copy.
-   */
-  readonly restoredIn: Ballot | undefined
   /** The missing members that have the only copies of some keys. */
   readonly awaited: readonly ViewMember[]
   /** Whether some of those keys are unavailable. With `requireQuorum: false`, they are served empty after a timeout. */
@@ -68,6 +61,8 @@ export interface ReplicatedShards {
    * @param allowsPending - Whether the entry may come from a write that is not on all holders yet.
    */
   read(id: number, key: string, allowsPending: boolean): Entry | undefined | false
+  /** Returns a shard that this node may read as its owner, or undefined if it is empty. Returns false if it may not. */
+  readShard(id: number): LocalShard | undefined | false
   /** Records that a client has read this node's copy of a key, which protects it from eviction. */
   onRead(id: number, key: string): void
   /** Advances the map's clock to that of another member. */

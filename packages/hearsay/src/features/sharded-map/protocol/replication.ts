@@ -189,14 +189,11 @@ export class Replication implements ReplicatedShards, ReplicaContext {
     return this.primary.pending
   }
 
-  get lazy(): Shard[] {
-    return [...this.primary.busy].filter(({ pending }) => pending?.some(({ mode }) => mode === 'lazy'))
-  }
-
   get view(): View | undefined {
     return this.primary.view
   }
 
+  /** The current view change, once this node has taken over each of its shards that has a reachable copy. */
   get restoredIn(): Ballot | undefined {
     return this.change.isRestored || this.change.isBlocked ? this.change : undefined
   }
@@ -298,12 +295,21 @@ export class Replication implements ReplicatedShards, ReplicaContext {
     if (!isOwner && !this.isReadable(id, allowsPending)) return false
     const shard = this.local.get(id)
     if (allowsPending || shard === undefined) return shard?.get(key)
-    // After a takeover, reads wait until all holders have stored the copy. They do not wait if a holder's disk has
-    // failed and no other host can take over, because that would block them until the disk is repaired.
-    if (isOwner && !shard.isCommitted && this.failedDiskOf(shard) === undefined) return false
-    // Read the committed copy, so that the read does not wait for a slow backup. That is safe because no client has
-    // seen a pending write. The exception is a lazy write, whose client already has its response.
-    return shard.lastWrite(key)?.mode === 'lazy' ? shard.get(key) : shard.copy.get(key)
+    return isOwner && this.#isUnconfirmed(shard) ? false : shard.acknowledged(key)
+  }
+
+  readShard(id: number): Shard | undefined | false {
+    if (!this.#prepare(id)) return false
+    const shard = this.local.get(id)
+    return shard !== undefined && this.#isUnconfirmed(shard) ? false : shard
+  }
+
+  /**
+   * After a takeover, reads wait until all holders have stored the copy. They do not wait if a holder's disk has failed
+   * and no other host can take over, because that would block them until the disk is repaired.
+   */
+  #isUnconfirmed(shard: Shard): boolean {
+    return !shard.isCommitted && this.failedDiskOf(shard) === undefined
   }
 
   onRead(id: number, key: string): void {

@@ -99,6 +99,23 @@ export class Shard {
     return write === undefined ? this.copy.get(key) : write.change.entries.find(([written]) => written === key)?.[1]
   }
 
+  /**
+   * Returns a key's entry without the writes that no client has seen yet. That is the committed entry, except after a lazy
+   * write, whose client already has its response.
+   */
+  acknowledged(key: string): Entry | undefined {
+    return this.lastWrite(key)?.mode === 'lazy' ? this.get(key) : this.copy.get(key)
+  }
+
+  /** Lists each key with its {@link acknowledged} entry. */
+  acknowledgedEntries(): Iterable<readonly [string, Entry]> {
+    if (this.pending?.some(({ mode }) => mode === 'lazy') !== true) return this.copy.entries
+    return this.keys().flatMap((key) => {
+      const entry = this.acknowledged(key)
+      return entry === undefined ? [] : [[key, entry] as const]
+    })
+  }
+
   /** Lists the keys of the copy, and those that pending writes add. */
   *keys(): Generator<string> {
     for (const [key] of this.copy.entries) yield key
