@@ -8,6 +8,7 @@ import {
   utf8Length,
   varintLength,
 } from 'hearsay-common'
+import { ValueWriter } from './encoded-size.ts'
 
 /** A value that a CRDT can hold: JSON data or bytes. A CRDT copies the values that it takes and returns. */
 export type PlainValue =
@@ -59,6 +60,7 @@ const RECORD = 9
 /** Writes a value in canonical form: equal values produce equal bytes. @throws {PlainValueError} */
 export function writeValue(value: PlainValue, into: ByteWriter, nesting = 0): void {
   if (nesting > MAX_NESTING) throw new PlainValueError(`a value nested more than ${MAX_NESTING} levels deep`)
+  if (into instanceof ValueWriter) into.checkSize()
   if (value === null) into.byte(NULL)
   else if (typeof value === 'boolean') into.byte(value ? TRUE : FALSE)
   else if (typeof value === 'number') writeNumber(value, into)
@@ -129,9 +131,10 @@ export function sizeOfText(text: string): number {
 
 /** Returns a deep copy of a value, exactly as peers will decode it. @throws {PlainValueError} */
 export function copyValue(value: PlainValue): PlainValue {
-  const bytes = encodeValue(value) // first, because it limits the nesting
+  const writer = new ValueWriter(value)
+  writeValue(value, writer) // first, because it limits the nesting and the size
   if (!isWellFormed(value)) throw new PlainValueError('a string with half of a surrogate pair')
-  return readValue(new ByteReader(bytes))
+  return readValue(new ByteReader(writer.toBytes()))
 }
 
 /** Like {@link copyValue}, but faster, for a value that is known to be valid. */

@@ -11,6 +11,7 @@ import {
   type Rule,
   withMethods,
 } from 'hearsay-common'
+import { stringifyBounded } from '../codec/encoded-size.ts'
 import { decodeStructured, encodeStructured } from './structured-codec.ts'
 
 /**
@@ -127,7 +128,7 @@ const CODECS: Readonly<Record<CodecName, Codec<unknown>>> = {
   },
   json: {
     encode(value) {
-      const text = JSON.stringify(value) as string | undefined
+      const text = stringifyBounded(value)
       if (text === undefined) throw badOption(`a value of type ${typeof value} cannot be represented in JSON`)
       return text
     },

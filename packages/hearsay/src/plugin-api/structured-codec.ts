@@ -1,12 +1,5 @@
-import {
-  ByteReader,
-  ByteWriter,
-  decodeWtf8,
-  encodeWtf8,
-  hasLoneSurrogate,
-  HearsayError,
-  isUint8Array,
-} from 'hearsay-common'
+import { ByteReader, decodeWtf8, encodeWtf8, hasLoneSurrogate, HearsayError, isUint8Array } from 'hearsay-common'
+import { ValueWriter } from '../codec/encoded-size.ts'
 import { hasSymbolKey, isPlainObject } from '../codec/plain-value.ts'
 import { hasCollisions } from './hash-collisions.ts'
 
@@ -80,19 +73,20 @@ const CONSTANTS: readonly unknown[] = [undefined, null, false, true]
  * and errors keep their type. Any other object is encoded as the result of its `toJSON()`, or else as a plain object
  * with its fields. Extra properties of arrays, `Map`s and `Set`s are not encoded.
  *
- * @throws {HearsayError} `ERR_NOT_PLAIN` if data would be lost, as with a function, a symbol or a private field.
+ * @throws {HearsayError} `ERR_NOT_PLAIN` if data would be lost, as with a function, a symbol or a private field;
+ *   `ERR_TOO_LARGE` beyond 32 MiB. An object counts once for each reference to it.
  * @example
  * const payload = encodeStructured({ at: new Date(0) })
  */
 export function encodeStructured(value: unknown): Uint8Array {
-  const writer = new ByteWriter()
+  const writer = new ValueWriter(value)
   write(value, writer, 0, false)
   return writer.toBytes()
 }
 
 /** Like {@link encodeStructured}, but rejects errors and class instances, because their classes are not preserved. */
 export function encodeExact(value: unknown): Uint8Array {
-  const writer = new ByteWriter()
+  const writer = new ValueWriter(value)
   write(value, writer, 0, true)
   return writer.toBytes()
 }
@@ -139,8 +133,9 @@ export function decodeBounded(bytes: Uint8Array, max: DecodeLimits): unknown {
  * @param isExact - Whether to reject an object that would be decoded with another class.
  * @returns The value, or what was written in its place.
  */
-function write(value: unknown, into: ByteWriter, nesting: number, isExact: boolean): unknown {
+function write(value: unknown, into: ValueWriter, nesting: number, isExact: boolean): unknown {
   if (nesting > MAX_NESTING) throw unsupported(`a value that is circular or nested over ${MAX_NESTING} levels deep`)
+  into.checkSize()
   if (typeof value === 'string') {
     into.byte(TYPES.text)
     writeText(value, into)
@@ -159,7 +154,7 @@ function write(value: unknown, into: ByteWriter, nesting: number, isExact: boole
   return value
 }
 
-function writeObject(value: object, into: ByteWriter, nesting: number, isExact: boolean): unknown {
+function writeObject(value: object, into: ValueWriter, nesting: number, isExact: boolean): unknown {
   if (isPlainObject(value) && !Array.isArray(value) && !hasOwnToJson(value)) {
     into.byte(TYPES.object)
     writeProperties(value, Object.keys(value), into, nesting, isExact)
@@ -177,7 +172,7 @@ function writeObject(value: object, into: ByteWriter, nesting: number, isExact: 
   return value
 }
 
-function writeInstance(value: object, into: ByteWriter, nesting: number, isExact: boolean): unknown {
+function writeInstance(value: object, into: ValueWriter, nesting: number, isExact: boolean): unknown {
   const tag = tagOf(value)
   const binary = BINARY_TYPES.findIndex(({ name }) => name === tag && name === value.constructor?.name)
   if (binary >= 0) {
@@ -278,7 +273,7 @@ function isBuiltIn<T extends object>(value: object, name: string, prototype: T, 
 function writeProperties(
   value: object,
   names: readonly string[],
-  into: ByteWriter,
+  into: ValueWriter,
   nesting: number,
   isExact: boolean,
 ): void {
@@ -293,7 +288,7 @@ function writeProperties(
 function writeItems(
   type: number,
   items: readonly unknown[],
-  into: ByteWriter,
+  into: ValueWriter,
   nesting: number,
   isExact: boolean,
 ): void {
@@ -314,7 +309,7 @@ function writeItems(
  * Writes the items of a Map or a Set, and refuses keys that a reader would take for the same one.
  * @param stride - 1 for keys, and 2 for keys that alternate with values.
  */
-function writeEntries(items: readonly unknown[], stride: number, into: ByteWriter, nesting: number): void {
+function writeEntries(items: readonly unknown[], stride: number, into: ValueWriter, nesting: number): void {
   let keys: Set<unknown> | undefined
   for (let i = 0; i < items.length; i++) {
     const item = items[i]
@@ -326,7 +321,7 @@ function writeEntries(items: readonly unknown[], stride: number, into: ByteWrite
   }
 }
 
-function writeText(text: string, into: ByteWriter): void {
+function writeText(text: string, into: ValueWriter): void {
   if (hasLoneSurrogate(text)) into.bytes(encodeWtf8(text))
   else if (text.length < NATIVE_TEXT_LENGTH) into.text(text)
   else into.bytes(encoder.encode(text))
