@@ -8,7 +8,7 @@ const RANKS: Readonly<Record<string, number>> = {
   common: 0,
   'common/io': 4,
   'common/node': 5,
-  'common/settings': 5,
+  'common/settings': 6,
 
   'hearsay/core': 0,
   'hearsay/membership': 1,

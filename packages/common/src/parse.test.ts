@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { contentLines, parseBoolean, parseDuration, parseJson, splitList } from './parse.ts'
+import { parseBoolean, parseDuration, parseJson, parseSecret, splitList, withoutComments } from './parse.ts'
 
 describe('parseDuration', () => {
   it('reads units, sums of units and bare numbers', () => {
@@ -27,11 +27,9 @@ it('splits a list at commas and whitespace, and removes quotes', () => {
   expect(splitList('role=web server, zone=a', ',')).toEqual(['role=web server', 'zone=a'])
 })
 
-it('numbers the lines that have content', () => {
-  expect(contentLines('# title\r\n\r\n a#b # note\r\nc')).toEqual([
-    { text: 'a#b', number: 3 },
-    { text: 'c', number: 4 },
-  ])
+it('removes comments, but not a # in a value', () => {
+  expect(withoutComments('# title\r\n\r\n a#b # note\r\n')).toBe('a#b')
+  expect(['# admin\r\na#b\r\n# old\r\n', '#ab\n', 'a # b'].map(parseSecret)).toEqual(['a#b', '#ab', 'a # b'])
 })
 
 it('parses JSON of up to 64 levels, and does not count brackets in strings', () => {

@@ -42,10 +42,10 @@ export function parseDuration(text: string, unit: DurationUnit): number | undefi
   return ms === undefined ? undefined : Number((unit === 's' ? ms / 1000 : ms).toPrecision(15))
 }
 
-/** Parses true, yes, on or 1, and false, no, off or 0, in any case. Returns undefined for any other text. */
+/** Parses true, yes, on or 1, their opposites, and Go's t and f, in any case. Returns undefined for any other text. */
 export function parseBoolean(text: string): boolean | undefined {
-  if (/^(?:true|yes|on|1)$/i.test(text.trim())) return true
-  return /^(?:false|no|off|0)$/i.test(text.trim()) ? false : undefined
+  if (/^(?:true|t|yes|on|1)$/i.test(text.trim())) return true
+  return /^(?:false|f|no|off|0)$/i.test(text.trim()) ? false : undefined
 }
 
 /**
@@ -64,12 +64,14 @@ export function unquote(text: string): string {
   return text.trim().replace(/^"([^"]*)"$|^'([^']*)'$/, '$1$2')
 }
 
-/** Returns the trimmed lines of a file with their numbers, without blank lines and `#` comments. */
-export function contentLines(text: string): { readonly text: string; readonly number: number }[] {
-  return text
-    .split(/\r\n?|\n/)
-    .map((line, index) => ({ text: line.replace(/(?:^|\s)#.*/s, '').trim(), number: index + 1 }))
-    .filter((line) => line.text !== '')
+/** Removes the `#` comments of a file with keys. A comment starts a line, or follows whitespace. */
+export function withoutComments(text: string): string {
+  return text.replaceAll(/(?<!\S)#.*/g, '').trim()
+}
+
+/** Returns the secret in a token file. It may contain `#`, so only whole lines are comments, and never the only one. */
+export function parseSecret(text: string): string {
+  return /[\r\n]/.test(text.trim()) ? text.replaceAll(/^[ \t]*#.*/gm, '').trim() : text.trim()
 }
 
 /** How deeply the lists and maps of a user's file may be nested. */
@@ -78,8 +80,11 @@ export const MAX_FILE_NESTING = 64
 /** The problem of a file that exceeds {@link MAX_FILE_NESTING}. */
 export const NESTED_TOO_DEEPLY: string = `lists and maps are nested more than ${MAX_FILE_NESTING} levels deep`
 
+/** Replaces a parsed value. `source` is the text of a primitive, which keeps every digit of a number. */
+export type JsonReviver = (key: string, value: unknown, context: { readonly source?: string }) => unknown
+
 /** Like `JSON.parse()`, but rejects a nesting that would overflow the stack of its caller. @throws {SyntaxError} */
-export function parseJson(text: string): unknown {
+export function parseJson(text: string, reviver?: JsonReviver): unknown {
   let depth = 0
   let isInString = false
   for (let i = 0; i < text.length; i++) {
@@ -90,5 +95,5 @@ export function parseJson(text: string): unknown {
     else if (char === ']' || char === '}') depth--
     else if ((char === '[' || char === '{') && ++depth > MAX_FILE_NESTING) throw new SyntaxError(NESTED_TOO_DEEPLY)
   }
-  return JSON.parse(text)
+  return JSON.parse(text, reviver as Parameters<typeof JSON.parse>[1])
 }

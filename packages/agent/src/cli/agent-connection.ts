@@ -1,11 +1,12 @@
-import { readFile } from 'node:fs/promises'
 import { Agent, type IncomingMessage, request } from 'node:http'
 import { connect, type NetConnectOpts, type Socket } from 'node:net'
 import { pipeline } from 'node:stream/promises'
-import { errorMessage, escapeForTerminal } from 'hearsay-common'
+import { errorMessage, escapeForTerminal, parseSecret } from 'hearsay-common'
+import { readTextInput } from 'hearsay-common/node'
 import { readTokenFile } from '../access/token-files.ts'
 import { channelOf, isOneOf, randomToken, tokenProof } from '../access/tokens.ts'
 import type { ErrorResponse } from '../index.ts'
+import { booleanVariable } from './boolean-variable.ts'
 import { type ClientTls, describeTlsError, tlsConnector } from './client-tls.ts'
 import { CliError, EXIT } from './exit-codes.ts'
 
@@ -53,7 +54,7 @@ export function accessFromEnvironment(): ClientAccess {
     tokenFile: read('HEARSAY_TOKEN_FILE') ?? read('CONSUL_HTTP_TOKEN_FILE'),
     token: read('CONSUL_HTTP_TOKEN'),
     tokenDir: read('HEARSAY_TOKEN_DIR'),
-    verify: !['no', 'false', 'off', '0'].includes(read('HEARSAY_HTTP_VERIFY') ?? ''),
+    verify: booleanVariable('HEARSAY_HTTP_VERIFY') ?? true,
   }
 }
 
@@ -182,7 +183,7 @@ async function readIdentity(
 
 async function readConfiguredToken(path: string): Promise<string> {
   try {
-    return (await readFile(path, 'utf8')).trim()
+    return parseSecret(await readTextInput(path, 'secret'))
   } catch (cause) {
     throw new CliError(
       EXIT.usage,

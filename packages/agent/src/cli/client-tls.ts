@@ -3,6 +3,7 @@ import { isIP, type NetConnectOpts, type Socket, type TcpNetConnectOpts } from '
 import { join } from 'node:path'
 import type { TLSSocket } from 'node:tls'
 import { errorMessage, escapeForTerminal } from 'hearsay-common'
+import { booleanVariable } from './boolean-variable.ts'
 import { CliError, EXIT } from './exit-codes.ts'
 
 /** The values of {@link TLS_OPTIONS}. */
@@ -25,7 +26,7 @@ export async function tlsConnector(options: ClientTls): Promise<(target: NetConn
   const files = await readFiles(options).catch((cause: unknown) => {
     throw new CliError(EXIT.usage, `cannot use HTTPS: ${errorMessage(cause)}`, { cause })
   })
-  const rejectUnauthorized = !/^(?:0|f|false)$/i.test(process.env['CONSUL_HTTP_SSL_VERIFY'] ?? '')
+  const rejectUnauthorized = booleanVariable('CONSUL_HTTP_SSL_VERIFY') ?? true
   return (target) => {
     const { host = '', port } = target as TcpNetConnectOpts
     const name = options.tlsServerName || host

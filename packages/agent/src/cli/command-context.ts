@@ -3,6 +3,7 @@ import { DEFAULT_HTTP_ADDRESS } from '../default-address.ts'
 import type { Agent } from '../index.ts'
 import { AgentClient } from './agent-client.ts'
 import { accessFromEnvironment } from './agent-connection.ts'
+import { booleanVariable } from './boolean-variable.ts'
 import { type ClientTls, TLS_OPTIONS } from './client-tls.ts'
 import { Output, outputMode } from './output/output.ts'
 
@@ -38,10 +39,10 @@ export function createContext({ http, json = false, visitor, ...tls }: ClientOpt
   const output = new Output(outputMode(json))
   if (visitor?.httpAddress !== undefined)
     return { client: new AgentClient(visitor.httpAddress, undefined, { token: visitor.token, verify: true }), output }
-  const { HEARSAY_HTTP_ADDR, CONSUL_HTTP_ADDR, CONSUL_HTTP_SSL = '' } = process.env
+  const { HEARSAY_HTTP_ADDR, CONSUL_HTTP_ADDR } = process.env
   const own = http || HEARSAY_HTTP_ADDR
   const configured = own || CONSUL_HTTP_ADDR || DEFAULT_HTTP_ADDRESS
-  const scheme = !own && /^(?:1|t|true)$/i.test(CONSUL_HTTP_SSL) && !configured.includes('://') ? 'https://' : ''
+  const scheme = !own && booleanVariable('CONSUL_HTTP_SSL') && !configured.includes('://') ? 'https://' : ''
   const address = scheme + configured.replace(/^http:\/\//, '').replace(/(?<!\/)\/+$/, '')
   const client = new AgentClient(address, undefined, { ...accessFromEnvironment(), tls })
   return { client, output }

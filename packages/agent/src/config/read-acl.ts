@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import { errorMessage } from 'hearsay-common'
+import { errorMessage, parseSecret } from 'hearsay-common'
 import { ConfigError, readConfiguredFile, type SettingsMap, settingValue } from 'hearsay-common/settings'
 import { Acl, type AclOptions, type AclToken } from '../consul/acl.ts'
 
@@ -104,5 +104,5 @@ function readToken(name: string, token: (AclToken & { readonly secretFile?: stri
     throw new Error(`acl: the token "${name}" needs either "secretFile" or "secretSha256"`)
   if (secretFile === undefined) return others
   if (typeof secretFile !== 'string') throw new Error(`acl: "secretFile" of the token "${name}" must be a path`)
-  return { ...others, secret: readConfiguredFile(secretFile).trim() }
+  return { ...others, secret: parseSecret(readConfiguredFile(secretFile, 'secret')) }
 }

@@ -72,3 +72,6 @@ export class ConsulError extends Error {
     this.status = status
   }
 }
+
+/** Consul's limit on the body of a request, and therefore on the value of a key. */
+export const DEFAULT_MAX_BODY_BYTES = 524_288

@@ -1,6 +1,12 @@
 import type { Logger } from 'hearsay'
 import { errorMessage } from 'hearsay-common'
-import { ConsulError, type ConsulRequest, type ConsulResponse, type ConsulRoute } from './route.ts'
+import {
+  ConsulError,
+  type ConsulRequest,
+  type ConsulResponse,
+  type ConsulRoute,
+  DEFAULT_MAX_BODY_BYTES,
+} from './route.ts'
 import { checkRequestScope } from './scopes.ts'
 
 /** A request before it is routed. */
@@ -24,8 +30,6 @@ export interface RouteMatch {
   readonly routes: readonly ConsulRoute[]
   readonly rest: string
 }
-
-const DEFAULT_MAX_BODY_BYTES = 524_288
 
 /** Maps `HearsayError` codes to HTTP status codes. Unlisted codes get 500. */
 const STATUS_CODES: Readonly<Record<string, number>> = {

@@ -1,10 +1,10 @@
 import { constants, createPrivateKey, X509Certificate } from 'node:crypto'
-import { readFileSync, statSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import { createSecureContext, type SecureContext, type SecureContextOptions, type Server } from 'node:tls'
 import { HearsayError } from '../error-classes.ts'
 import { errorMessage } from '../errors.ts'
 import { looksLikeKey } from '../secrets.ts'
+import { readFileBytes } from './text-file.ts'
 import type { WatchedFiles } from './watched-files.ts'
 
 /** The paths of a node's TLS files, all in PEM format. */
@@ -32,6 +32,7 @@ export interface Credentials extends Pick<TlsFiles, 'cert' | 'key'> {
 }
 
 const MAX_NOTICE_MS = 14 * 86_400_000
+const PEM_ADVICE = ' (the file must be ASCII or UTF-8 text, not DER or UTF-16)'
 const PEM = /(?<!#[ \t]{0,8})-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
 
 /**
@@ -154,7 +155,7 @@ function chainsToCa(
 
 function parseCertificates(pem: string, file: string): X509Certificate[] {
   const blocks = pem.match(PEM) ?? []
-  if (blocks.length === 0) throw badCertificate(file, 'contains no PEM certificate')
+  if (blocks.length === 0) throw badCertificate(file, `contains no PEM certificate${PEM_ADVICE}`)
   try {
     return blocks.map((block) => new X509Certificate(block))
   } catch (error) {
@@ -166,22 +167,22 @@ function parseKey(pem: string, file: string): ReturnType<typeof createPrivateKey
   try {
     return createPrivateKey(pem)
   } catch (error) {
-    throw badCertificate(file, 'contains no unencrypted PEM private key', error)
+    throw badCertificate(file, `contains no unencrypted PEM private key${PEM_ADVICE}`, error)
   }
 }
 
-/** The size limit of a PEM file, in bytes. It is large enough for a system's CA bundle. */
-const MAX_PEM_BYTES = 4 << 20
-
+/** PEM blocks are ASCII. The text between them is ignored, and OpenSSL writes names there in any encoding. */
 function readPem(file: string): string {
   try {
-    const stats = statSync(file)
-    if (stats.isFile() && stats.size <= MAX_PEM_BYTES) return readFileSync(file, 'utf8')
+    return new TextDecoder().decode(readFileBytes(file, 'pem'))
   } catch (error) {
     if (looksLikeKey(file)) throw badCertificate('a TLS option', 'must be the path of a PEM file, not its contents')
-    throw badCertificate(file, `cannot be read (${(error as NodeJS.ErrnoException).code ?? 'unknown'})`, error)
+    throw badCertificate(
+      file,
+      `cannot be read (${(error as NodeJS.ErrnoException).code ?? errorMessage(error)})`,
+      error,
+    )
   }
-  throw badCertificate(file, `is not a regular file of at most ${MAX_PEM_BYTES} bytes`)
 }
 
 function badCertificate(file: string, problem: string, cause?: unknown): HearsayError {

@@ -12,10 +12,11 @@ export const FILE_LIMITS: Readonly<Record<FileKind, number>> = {
   configuration: MIB,
   sweep: MIB,
   pem: 4 * MIB,
+  scenario: 4 * MIB,
   identities: 16 * MIB,
-  scenario: 16 * MIB,
+  replay: 16 * MIB,
   data: 256 * MIB,
-  export: 256 * MIB,
+  export: 500 * MIB, // V8's longest string has just under 512 MiB
 }
 
 /** A kind of text file. It decides the size limit. */
@@ -27,15 +28,21 @@ export type FileKind =
   | 'pem'
   | 'identities'
   | 'scenario'
+  | 'replay'
   | 'data'
   | 'export'
 
 /** Reads a regular file as UTF-8, without its byte order mark. @throws {Error} */
 export function readTextFile(path: string, kind: FileKind): string {
+  return decodeText(path, readFileBytes(path, kind))
+}
+
+/** Reads a regular file, unless it exceeds the limit of its kind. @throws {Error} */
+export function readFileBytes(path: string, kind: FileKind): Buffer {
   const stats = statSync(path)
   if (!stats.isFile()) throw new Error(`${path} is not a regular file`)
   checkFileSize(path, stats.size, kind)
-  return decodeText(path, readFileSync(path))
+  return readFileSync(path)
 }
 
 /** Like {@link readTextFile}, for a command's argument. It also reads a pipe, and standard input for `-`. */

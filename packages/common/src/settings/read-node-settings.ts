@@ -1,4 +1,6 @@
 import { errorMessage } from '../errors.ts'
+import type { FileKind } from '../node/text-file.ts'
+import { parseSecret, splitList, withoutComments } from '../parse.ts'
 import { looksLikeKey, withSecretOptions } from '../secrets.ts'
 import { readConfiguredFile } from './read-file.ts'
 import { coerceSettings, ConfigError, oneOf, parseOff, readNumber, type SettingsMap, settingValue } from './values.ts'
@@ -20,7 +22,7 @@ export function readNodeSettings(settings: SettingsMap, known: KnownValues): Rec
     name: settingValue(settings, 'name'),
     bind: settingValue(settings, 'bind'),
     advertise: settingValue(settings, 'advertise'),
-    join: settingValue(settings, 'join'),
+    join: readSeeds(settings),
     tags: settingValue(settings, 'tags'),
     key: keys.length > 0 ? keys : undefined,
     keyring: pathOf(settings.get('keyring')),
@@ -47,6 +49,14 @@ export function readNodeSettings(settings: SettingsMap, known: KnownValues): Rec
     snapshot: parseOff(settingValue<string>(settings, 'snapshot')),
     rejoin: settingValue(settings, 'rejoin'),
   }
+}
+
+/** A space separates seeds, so the port of `10.0.0.1 7946` would be taken for a host. */
+function readSeeds(settings: SettingsMap): readonly string[] | undefined {
+  const seeds = settingValue<readonly string[]>(settings, 'join')
+  const port = seeds?.find((seed) => /^\d+$/.test(seed))
+  if (port === undefined) return seeds
+  throw new ConfigError(settings.get('join')?.origin ?? 'join', `"${port}" is not a host: write a seed as HOST:PORT`)
 }
 
 /** Reads the settings of the accrual failure detector. */
@@ -87,7 +97,7 @@ export function readKeys(settings: SettingsMap, setting: 'key' | 'wanKey'): read
 export function readSecret(settings: SettingsMap, setting: string): string | undefined {
   const file = settings.get(setting)
   if (file === undefined) return undefined
-  const key = readText(pathOf(file) as string, file.origin)
+  const key = parseSecret(readText(pathOf(file) as string, file.origin))
   if (key === '') throw new ConfigError(file.origin, `${file.value as string} contains no key`)
   return key
 }
@@ -103,15 +113,15 @@ function pathOf(setting: { readonly value: unknown; readonly origin: string } | 
 
 function readText(path: string, origin: string): string {
   try {
-    return readConfiguredFile(path).trim()
+    return readConfiguredFile(path, 'secret')
   } catch (error) {
     throw new ConfigError(origin, `the key file cannot be read: ${error instanceof Error ? error.message : ''}`)
   }
 }
 
 function parseKeyFile(path: string, origin: string): readonly string[] {
-  const text = readText(path, origin)
-  const keys = text.startsWith('[') ? parseJsonKeys(text, origin) : text.split(/\s+/).filter((line) => line !== '')
+  const text = withoutComments(readText(path, origin))
+  const keys = text.startsWith('[') ? parseJsonKeys(text, origin) : splitList(text)
   if (keys.length === 0) throw new ConfigError(origin, `${path} contains no key`)
   return keys
 }
@@ -131,13 +141,13 @@ function parseJsonKeys(text: string, origin: string): readonly string[] {
 function readStrict(settings: SettingsMap): object | undefined {
   const [, given] = [...settings].find(([key]) => key.startsWith('strict')) ?? []
   if (given === undefined) return undefined
-  const privateKey = readFile(settings, 'strictKeyFile')?.text
+  const privateKey = readIdentity(settings, 'strictKeyFile')
   if (privateKey === undefined)
     throw new ConfigError(given.origin, 'strict mode needs this member’s private key: set strictKeyFile')
-  const allow = readFile(settings, 'strictAllowFile')
+  const allow = readFile(settings, 'strictAllowFile', 'identities')
   const strict = {
     privateKey,
-    certificate: readFile(settings, 'strictCertificateFile')?.text,
+    certificate: readIdentity(settings, 'strictCertificateFile'),
     operators: settingValue(settings, 'strictOperators'),
     allow: allow && parseAllowList(allow.text, allow.origin),
     revocations: settingValue(settings, 'strictRevocations'),
@@ -145,16 +155,21 @@ function readStrict(settings: SettingsMap): object | undefined {
   return withSecretOptions(strict, 'privateKey')
 }
 
+function readIdentity(settings: SettingsMap, key: string): string | undefined {
+  const file = readFile(settings, key, 'secret')
+  return file && withoutComments(file.text)
+}
+
 /**
  * Reads the file whose path is given in a setting. Error messages never reveal secrets, even if the user passed a
  * private key instead of a path.
  */
-function readFile(settings: SettingsMap, key: string): { text: string; origin: string } | undefined {
+function readFile(settings: SettingsMap, key: string, kind: FileKind): { text: string; origin: string } | undefined {
   const { value, origin = '' } = settings.get(key) ?? {}
   if (typeof value !== 'string') return undefined
   pathOf({ value, origin })
   try {
-    return { text: readConfiguredFile(value), origin }
+    return { text: readConfiguredFile(value, kind), origin }
   } catch (error) {
     throw new ConfigError(origin, `the file cannot be read: ${errorMessage(error)}`)
   }
@@ -162,9 +177,9 @@ function readFile(settings: SettingsMap, key: string): { text: string; origin: s
 
 function parseAllowList(text: string, origin: string): Record<string, string> {
   const keys = new Map<string, string>()
-  for (const [index, line] of text.split('\n').entries()) {
+  for (const [index, line] of text.split(/\r\n?|\n/).entries()) {
     if (/^\s*(?:#|$)/.test(line)) continue
-    const [, name = '', key] = /^(.*\S)\s+(hs-pub-\S+)$/.exec(line.trim()) ?? []
+    const [, name = '', key] = /^(.*?\S)\s+(hs-pub-\S+)(?:\s+#.*)?$/.exec(line.trim()) ?? []
     if (key === undefined) throw new ConfigError(origin, `line ${index + 1} must be a name and a public key`)
     if (keys.has(name)) throw new ConfigError(origin, `line ${index + 1} repeats the name "${name}"`)
     keys.set(name, key)

@@ -133,9 +133,9 @@ function choose<T extends string>({ origin }: SourcedValue, key: string, value: 
   )
 }
 
-/** Converts "off", "no" and "false", in any case, to `false`. "0" stays, because it can be a port. */
+/** Converts "off", "no" and "false", in any case, to `false`. "0" and "f" can be a port and a path. */
 export function parseOff(text: string | undefined): string | false | undefined {
-  return text !== '0' && parseBoolean(text ?? '') === false ? false : text
+  return text !== undefined && text.length > 1 && parseBoolean(text) === false ? false : text
 }
 
 /** Returns the value of a numeric setting, or undefined if it is not set. @throws {ConfigError} */

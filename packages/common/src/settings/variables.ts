@@ -36,15 +36,23 @@ function splitVariable({ kind }: Setting, text: string): readonly string[] {
  * variables such as HEARSAY_SERVICE_HOST for a service named hearsay.
  */
 export function unknownVariableWarnings(variables: readonly string[], environment: Environment): string[] {
-  const known = [...variables, ...OTHER_VARIABLES]
   const withoutPrefix = (name: string): string => name.replace(/^HEARSAY_/, '')
-  return Object.keys(environment)
-    .filter((name) => name.startsWith('HEARSAY_') && !known.includes(name) && !/_(?:SERVICE|PORT)(?:_|$)/.test(name))
-    .map((name) => {
+  return Object.entries(environment)
+    .filter(([name]) => name.startsWith('HEARSAY_') && !variables.includes(name))
+    .filter(([name, value = '']) => value !== '' && !isForOtherProgram(name, value))
+    .map(([name]) => {
       // The shared prefix would make any two short names look similar.
-      const guess = nearest(withoutPrefix(name), known.map(withoutPrefix))
+      const guess = JOIN_SYNONYM.test(name) ? 'JOIN' : nearest(withoutPrefix(name), variables.map(withoutPrefix))
       return `unknown environment variable ${name}${guess === undefined ? '' : `; did you mean HEARSAY_${guess}?`}`
     })
+}
+
+/** What the guides and other programs call the addresses to join. */
+const JOIN_SYNONYM = /^HEARSAY_(?:SEED|PEER|MEMBERS|(?:RETRY|START)_JOIN$)/
+
+function isForOtherProgram(name: string, value: string): boolean {
+  if (/^HEARSAY_SEEDS?$/.test(name)) return /^\d+$/.test(value) // a random seed of the tests, or their number
+  return OTHER_VARIABLES.includes(name) || /_(?:SERVICE|PORT)(?:_|$)/.test(name)
 }
 
 /** The environment variables used by the CLI client, the lab and the project's tests. */
@@ -54,7 +62,6 @@ const OTHER_VARIABLES = [
   'HEARSAY_HTTP_VERIFY',
   'HEARSAY_FENCING_TOKEN',
   'HEARSAY_LOCK_SESSION',
-  'HEARSAY_SEED',
   'HEARSAY_SUITE',
   'HEARSAY_TARGETS',
   'HEARSAY_REPLAY',

@@ -1,4 +1,4 @@
-import { type HostPort, parseAddress } from 'hearsay-common'
+import { type HostPort, parseAddress, splitList } from 'hearsay-common'
 
 /** A discovery mechanism that returns member addresses. It is queried again each time the node checks its seeds. */
 export interface SeedSource {
@@ -17,10 +17,12 @@ export interface SeedSource {
 }
 
 /**
- * Parses one address per line, ignoring blank lines and `#` comments.
+ * Parses lines of addresses, ignoring blank lines and `#` comments. Spaces separate addresses only if each has a dot or
+ * a colon, so that the words of an error message are not taken for hosts.
  * @throws {HearsayError} `ERR_BAD_ADDRESS`, quoting the invalid line.
  */
 export function parseAddressLines(text: string, defaultPort: number): readonly HostPort[] {
-  const lines = text.split('\n').map((line) => line.replace(/#.*/, '').trim())
-  return lines.filter((line) => line !== '').map((line) => parseAddress(line, defaultPort))
+  return splitList(text.replaceAll(/#.*/g, ''), /[\r\n,]/)
+    .flatMap((part) => (splitList(part).every((word) => /[.:]/.test(word)) ? splitList(part) : part))
+    .map((address) => parseAddress(address, defaultPort))
 }

@@ -7,6 +7,7 @@ import {
   encodeUtf8,
   HearsayError,
   toHex,
+  unquote,
   utf8Length,
 } from 'hearsay-common'
 import { type HostCrypto, SIGNATURE_BYTES, SIGNING_KEY_BYTES } from '../host/host.ts'
@@ -177,7 +178,7 @@ export function strictSettings(options: StrictOptions): StrictSettings {
 
 /** Parses the text form of a key or certificate. The error never quotes the text, which may be a secret. */
 function parse(what: string, kind: keyof typeof PREFIXES, text: string, min: number, max: number): Uint8Array {
-  const trimmed = typeof text === 'string' ? text.trim() : ''
+  const trimmed = typeof text === 'string' ? unquote(text) : ''
   const [actual, prefix] = Object.entries(PREFIXES).find(([, start]) => trimmed.startsWith(start)) ?? []
   const digits = trimmed.slice(prefix?.length)
   const isWhole = digits.length >= 2 * min && digits.length <= 2 * max && /^(?:[0-9a-f]{2})+$/.test(digits)

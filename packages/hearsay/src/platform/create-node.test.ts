@@ -245,7 +245,7 @@ describe('the node API', () => {
     const cases: readonly (readonly [NodeOptions, string])[] = [
       [{ bind: a.address }, 'ERR_PORT_IN_USE'],
       [{ bind: '0.0.0.0:0' }, 'ERR_INSECURE_BIND'],
-      [{ bind: 'localhost:0' }, 'ERR_BAD_ADDRESS'],
+      [{ bind: 'web-1:0' }, 'ERR_BAD_ADDRESS'],
       [{ bind: '203.0.113.7:0', insecure: true }, 'ERR_BAD_ADDRESS'],
       [{ key: 'c2hvcnQ=' }, 'ERR_BAD_KEY'],
       [{ name: '' }, 'ERR_BAD_OPTION'],

@@ -27,8 +27,9 @@ export const TRANSPORTS: readonly Transport[] = ['udp+tcp', 'tcp', 'alertmanager
 /** The options of `createNode()` that configure its sockets. */
 export interface SocketOptions {
   /**
-   * The address to listen on, as `host:port` with a numeric host. Port 0 picks a free port. Default: `'127.0.0.1:7946'`
-   * with `join`, `advertise`, `portCount` or `snapshot`, and otherwise a free port on loopback.
+   * The address to listen on, as `host:port` with an IP address or `localhost`, which means 127.0.0.1. Port 0 picks a
+   * free port. Default: `'127.0.0.1:7946'` with `join`, `advertise`, `portCount` or `snapshot`, and otherwise a free
+   * port on loopback.
    *
    * A node with none of these options is private: it generates its own key, so other nodes cannot join it by its
    * address. A node with `dataDir`, a non-loopback `bind` and no `join` is private too. A node with `key`, `keyring`,
@@ -126,7 +127,8 @@ export function checkNodeOptions(options: NodeOptions<readonly AnyPlugin[]>): Ch
   const plan = planSocketNode(options, hostname())
   const needsPort =
     plan.settings.join.length > 0 || (options.advertise ?? options.portCount) !== undefined || Boolean(options.snapshot)
-  const bind = parseAddress(options.bind ?? `127.0.0.1:${needsPort ? DEFAULT_PORT : 0}`, DEFAULT_PORT)
+  const given = parseAddress(options.bind ?? `127.0.0.1:${needsPort ? DEFAULT_PORT : 0}`, DEFAULT_PORT)
+  const bind = given.host.toLowerCase() === 'localhost' ? { ...given, host: '127.0.0.1' } : given
   const transport = checkTransport(options)
   const tls = options.tls && checkTls(options.tls)
   const isEncrypted = plan.settings.keys !== undefined || (tls !== undefined && transport !== 'udp+tcp')

@@ -1,4 +1,4 @@
-import { decodeUtf8, encodeUtf8, HearsayError, type HearsayErrorCode, parseAddress } from 'hearsay-common'
+import { encodeUtf8, HearsayError, type HearsayErrorCode, parseAddress } from 'hearsay-common'
 import { assertRegularFile, fileError, type FileSystem } from 'hearsay-common/io'
 import type { PluginContext } from '../node/plugin.ts'
 import { type DiskMonitor, diskMonitor } from './disk-monitor.ts'
@@ -41,7 +41,7 @@ export function readJson(files: FileSystem, path: string, missing: unknown, limi
     if (status === undefined) return missing
     if (status.size > limit.maxBytes)
       throw new HearsayError(limit.code, `${path} is ${status.size} bytes, too large for ${limit.kind}`)
-    return JSON.parse(decodeUtf8(files.readFileSync(path)))
+    return JSON.parse(new TextDecoder().decode(files.readFileSync(path))) // it drops a byte order mark
   } catch (error) {
     if (error instanceof SyntaxError) return undefined
     throw fileError(error, path)

@@ -1,6 +1,6 @@
 import { hmac } from '@noble/hashes/hmac.js'
 import { sha256 as sha256Hash } from '@noble/hashes/sha2.js'
-import { encodeUtf8, HearsayError, hideProperties, isUint8Array, sameBytes, toHex } from 'hearsay-common'
+import { encodeUtf8, HearsayError, hideProperties, isUint8Array, sameBytes, toHex, unquote } from 'hearsay-common'
 import { unpadPkcs7, type WireCipher } from '../codec/index.ts'
 import { sha256 } from '../core/sha256.ts'
 import type { Host } from '../host/host.ts'
@@ -135,7 +135,7 @@ export function fingerprint(key: Uint8Array): string {
 export function parseKey(input: KeyInput): Uint8Array {
   if (typeof input !== 'string' && !isUint8Array(input))
     throw new HearsayError('ERR_BAD_KEY', `a key must be a base64 string or a Uint8Array, got ${typeof input}`)
-  const key = typeof input === 'string' ? parseBase64(input.trim()) : Uint8Array.from(input)
+  const key = typeof input === 'string' ? parseBase64(unquote(input)) : Uint8Array.from(input)
   if (!KEY_LENGTHS.includes(key.length)) {
     throw new HearsayError(
       'ERR_BAD_KEY',

@@ -1,4 +1,4 @@
-import { formatValue, integer, object } from 'hearsay-common'
+import { formatValue, integer, object, parseJson } from 'hearsay-common'
 import { checkSchedule, type FaultSchedule } from 'hearsay/unstable'
 
 /** A value that JSON can represent. */
@@ -43,7 +43,7 @@ export function stringifyReplayFile(replay: ReplayFile): string {
  * @throws {SyntaxError} If the text is not JSON.
  */
 export function parseReplayFile(text: string): ReplayFile {
-  return checkReplayFile(JSON.parse(text))
+  return checkReplayFile(parseJson(text))
 }
 
 function checkReplayFile(value: unknown): ReplayFile {

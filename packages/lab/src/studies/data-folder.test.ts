@@ -22,12 +22,41 @@ describe('a data folder', () => {
   })
 
   it.each([
+    'name,count\na,1\nb,2',
+    'name,count\n\na,1\r\nb,2\n,\n\n',
+    '\ufeffName, Count\na, 1\nb, 2\n',
+    '# note, with a comma\n"name";"count"\na;1\nb;2\n',
+    'name\tcount\na\t1\nb\t2\n',
+  ])('parses %j', (text) => {
+    expect(readCsv(text)).toEqual([
+      ['a', 1],
+      ['b', 2],
+    ])
+  })
+
+  it('reads decimal commas in a file with semicolons, unless it also has points', () => {
+    const read = (text: string): unknown => {
+      writeFileSync(join(folder, 'c.csv'), text)
+      return new DataFolder(folder).csv('c.csv', 1, (row) => [row.number('lat'), row.number('lon', -180)])
+    }
+    expect(read('Lat;Lon\n40,634;-74,051\n')).toEqual([[40.634, -74.051]])
+    expect(read('Lat;Lon\n40.634;-74.051\n')).toEqual([[40.634, -74.051]])
+    expect(() => read('Lat;Lon\n40,634;-74.051\n')).toThrow('other numbers have a decimal comma')
+  })
+
+  it('reads the last line of a file without a final line break', () => {
+    writeFileSync(join(folder, 'd.txt'), '\ufeff1\r\n\r\n2')
+    expect(new DataFolder(folder).lines('d.txt', 2, Number)).toEqual([1, 2])
+  })
+
+  it.each([
     ['name,count\na,1\nb,x\n', 'a.csv:3: "count" is "x", but must be a number from 0 to 9'],
     ['name,count\na,1.5\nb,1\n', 'a.csv:2: "count" is 1.5, but must be an integer'],
     ['name,count\na,\nb,1\n', 'a.csv:2: "count" is empty'],
     ['name,total\na,1\nb,1\n', 'a.csv:2: the header has no column "count"'],
     ['name,count\na,1\nb\n', 'a.csv:3: Invalid Record Length'],
-    ['name,count\na,1\nb,1', 'a.csv:3: the last line has no line break, so the file is truncated'],
+    ['name,count,Count\na,1,2\nb,1,2\n', 'the header has the column "count" twice'],
+    ['name;count\na;1,000\nb;1\n', 'a.csv:2: "count" is "1,000", but must be an integer without a thousands'],
     ['name,count\na,1\n', 'a.csv:2: the file is truncated: it must have at least 3 lines'],
     ['', 'a.csv:1: '],
   ])('names the file and line of the problem in %j', (text, message) => {

@@ -1,7 +1,7 @@
-import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { CsvError, parse } from 'csv-parse/sync'
 import { errorMessage } from 'hearsay-common'
+import { readFileBytes, readTextFile } from 'hearsay-common/node'
 
 /**
  * Thrown if a data file is missing, truncated or malformed. The message starts with the file name, followed by the line
@@ -13,33 +13,46 @@ export class DataError extends Error {
 
 /** One record of a CSV file. Its methods throw if a field is invalid. */
 export class CsvRow {
+  /** The fields, by the names of their columns in lower case. */
   readonly #fields: Readonly<Record<string, string>>
+  readonly #hasDecimalCommas: boolean
 
-  constructor(fields: Readonly<Record<string, string>>) {
+  constructor(fields: Readonly<Record<string, string>>, hasDecimalCommas: boolean) {
     this.#fields = fields
+    this.#hasDecimalCommas = hasDecimalCommas
   }
 
   isEmpty(column: string): boolean {
-    return (this.#fields[column] ?? '').trim() === ''
+    return this.#field(column) === ''
   }
 
   text(column: string): string {
-    if (!Object.hasOwn(this.#fields, column)) throw new Error(`the header has no column "${column}"`)
     if (this.isEmpty(column)) throw new Error(`"${column}" is empty`)
-    return this.#fields[column] as string
+    return this.#field(column)
   }
 
   number(column: string, min = 0, max: number = Number.MAX_SAFE_INTEGER): number {
-    const value = Number(this.text(column))
+    const text = this.text(column)
+    if (this.#hasDecimalCommas && text.includes('.'))
+      throw new Error(`"${column}" is "${text.slice(0, 40)}", but other numbers have a decimal comma: remove the point`)
+    const value = Number(this.#hasDecimalCommas ? text.replace(',', '.') : text)
     if (value >= min && value <= max) return value
     const range = max === Number.MAX_SAFE_INTEGER ? `of at least ${min}` : `from ${min} to ${max}`
-    throw new Error(`"${column}" is "${this.text(column).slice(0, 40)}", but must be a number ${range}`)
+    throw new Error(`"${column}" is "${text.slice(0, 40)}", but must be a number ${range}`)
   }
 
   integer(column: string, min = 0, max: number = Number.MAX_SAFE_INTEGER): number {
+    if (/^-?\d{1,3}[.,]\d{3}$/.test(this.text(column)))
+      throw new Error(`"${column}" is "${this.text(column)}", but must be an integer without a thousands separator`)
     const value = this.number(column, min, max)
     if (!Number.isInteger(value)) throw new Error(`"${column}" is ${value}, but must be an integer`)
     return value
+  }
+
+  #field(column: string): string {
+    const name = column.toLowerCase()
+    if (!Object.hasOwn(this.#fields, name)) throw new Error(`the header has no column "${column}"`)
+    return (this.#fields[name] as string).trim()
   }
 }
 
@@ -59,15 +72,21 @@ export class DataFolder {
   }
 
   /**
-   * Reads a CSV file that has a header line.
+   * Reads a CSV file that has a header line. Its fields are separated by commas, semicolons or tabs.
    *
    * @param minRows - A file with fewer records than this counts as truncated.
    */
   csv<T>(file: string, minRows: number, parseRow: (row: CsvRow) => T): T[] | undefined {
-    const text = this.#text(file)
+    const text = this.#read(file, readTextFile)
     if (text === undefined) return undefined
-    const rows = this.#records(file, text).map(({ record, info }) =>
-      this.#at(file, info.lines, () => parseRow(new CsvRow(record))),
+    const delimiter = /[,;\t]/.exec(/^[^#\r\n].*/m.exec(text)?.[0] ?? '')?.[0] ?? ',' // the first in the header
+    const records = this.#records(file, text, delimiter)
+    // Where the comma is the decimal mark, spreadsheets separate the fields with semicolons.
+    const hasDecimalCommas =
+      delimiter === ';' &&
+      records.some(({ record }) => Object.values(record).some((field) => /^-?\d+,\d+$/.test(field)))
+    const rows = records.map(({ record, info }) =>
+      this.#at(file, info.lines, () => parseRow(new CsvRow(record, hasDecimalCommas))),
     )
     this.#assertComplete(file, rows.length + 1, minRows + 1)
     return rows
@@ -75,14 +94,17 @@ export class DataFolder {
 
   /** Reads a file that has one record per line. */
   lines<T>(file: string, minLines: number, parseLine: (line: string) => T): T[] | undefined {
-    const lines = this.#text(file)?.split(/\r?\n/).slice(0, -1)
-    if (lines !== undefined) this.#assertComplete(file, lines.length, minLines)
-    return lines?.map((line, index) => this.#at(file, index + 1, () => parseLine(line)))
+    const lines = this.#read(file, readTextFile)?.split(/\r\n?|\n/)
+    const records = lines?.flatMap((line, index) =>
+      /^\s*(?:#|$)/.test(line) ? [] : [this.#at(file, index + 1, () => parseLine(line.trim()))],
+    )
+    if (records !== undefined) this.#assertComplete(file, records.length, minLines)
+    return records
   }
 
   /** Reads a binary file. If `parseBytes` throws, its error should include the byte offset. */
   binary<T>(file: string, parseBytes: (bytes: Buffer) => T): T | undefined {
-    const bytes = this.#read(file)
+    const bytes = this.#read(file, readFileBytes)
     return bytes && this.#at(file, undefined, () => parseBytes(bytes))
   }
 
@@ -91,30 +113,31 @@ export class DataFolder {
     return new DataError(`${join(this.#directory ?? '', file)}${line === undefined ? '' : `:${line}`}: ${problem}`)
   }
 
-  #read(file: string): Buffer | undefined {
+  #read<T>(file: string, read: (path: string, kind: 'data') => T): T | undefined {
     if (this.#directory === undefined) {
       this.generatedFiles.add(file)
       return undefined
     }
     try {
-      const bytes = readFileSync(join(this.#directory, file))
+      const contents = read(join(this.#directory, file), 'data')
       this.realFiles.add(file)
-      return bytes
+      return contents
     } catch (error) {
-      const reason = (error as NodeJS.ErrnoException).code === 'ENOENT' ? 'no such file' : errorMessage(error)
-      throw this.error(file, `${reason}; add the file, or run without --data and HEARSAY_DATA to use generated input`)
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw this.error(file, errorMessage(error))
+      throw this.error(
+        file,
+        'no such file; add the file, or run without --data and HEARSAY_DATA to use generated input',
+      )
     }
   }
 
-  #text(file: string): string | undefined {
-    const text = this.#read(file)?.toString('utf8')
-    if (text === undefined || text.endsWith('\n')) return text
-    throw this.error(file, 'the last line has no line break, so the file is truncated', text.split('\n').length)
-  }
-
-  #records(file: string, text: string): { record: Record<string, string>; info: { lines: number } }[] {
+  #records(
+    file: string,
+    text: string,
+    delimiter: string,
+  ): { record: Record<string, string>; info: { lines: number } }[] {
     try {
-      return parse(text, { columns: true, info: true, bom: true })
+      return parse(text, { ...CSV_OPTIONS, delimiter, columns: columnNames })
     } catch (error) {
       throw this.error(file, errorMessage(error), error instanceof CsvError ? Number(error['lines']) : undefined)
     }
@@ -132,4 +155,24 @@ export class DataFolder {
       throw this.error(file, errorMessage(error), line)
     }
   }
+}
+
+const CSV_OPTIONS = {
+  info: true,
+  trim: true,
+  comment: '#',
+  comment_no_infix: true,
+  record_delimiter: ['\r\n', '\n', '\r'],
+  skip_empty_lines: true,
+  skip_records_with_empty_values: true,
+}
+
+function columnNames(header: string[]): string[] {
+  const names = header.map((name) => name.trim().toLowerCase())
+  const seen = new Set<string>()
+  for (const name of names.filter((one) => one !== '')) {
+    if (seen.has(name)) throw new Error(`the header has the column "${name}" twice`)
+    seen.add(name)
+  }
+  return names
 }

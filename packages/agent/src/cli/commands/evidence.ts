@@ -3,7 +3,7 @@ import { Command } from 'commander'
 import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
 import { CliError, EXIT } from '../exit-codes.ts'
 import { examples } from '../help.ts'
-import { OPERATOR_KEY_OPTION, type OperatorOptions, withFile } from '../keys/operator-key.ts'
+import { OPERATOR_KEY_OPTION, type OperatorOptions, readStrictFile, withFile } from '../keys/operator-key.ts'
 import { inspect } from './identity.ts'
 
 /** `hearsay revoke`. */
@@ -84,8 +84,10 @@ async function list(options: ClientOptions): Promise<void> {
 
 async function verify(path: string, { operator }: { readonly operator: string[] }): Promise<void> {
   const operators = (await Promise.all(operator.map(inspect))).map(({ publicKey }) => publicKey)
-  const proofs = await withFile(path, (hearsay, text) =>
-    (text.match(/hs-proof-\w*/g) ?? []).map((proof) => hearsay.verifyProof(proof, { operators })),
+  const proofs = await withFile(
+    path,
+    (hearsay, text) => (text.match(/hs-proof-\w*/g) ?? []).map((proof) => hearsay.verifyProof(proof, { operators })),
+    readStrictFile,
   )
   if (proofs.length === 0) throw new CliError(EXIT.failed, `${path} contains no proofs`)
   const rows = proofs.flatMap((one) => (one ? [[one.name, one.publicKey, `${one.stream} at ${one.position}`]] : []))

@@ -1,9 +1,10 @@
-import { readFileSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { Command } from 'commander'
 import { errorMessage } from 'hearsay-common'
 import type { IdentityContents } from 'hearsay/unstable/admin'
 import { CliError, EXIT } from '../exit-codes.ts'
 import { examples } from '../help.ts'
+import { readKeyFile } from '../keys/operator-key.ts'
 import { Output, outputMode } from '../output/output.ts'
 
 const KEY_HELP = 'the member’s public key, or a file with its public or private key'
@@ -52,7 +53,7 @@ async function createKey(file: string): Promise<void> {
 
 async function printCertificate(name: string, key: string, options: { operatorKey: string }): Promise<void> {
   const [{ issueCertificate }, { publicKey }] = await Promise.all([import('hearsay'), inspect(key)])
-  const request = { name, publicKey, operatorKey: read(options.operatorKey) }
+  const request = { name, publicKey, operatorKey: await readKeyFile(options.operatorKey) }
   new Output(outputMode(false)).line(attempt('no certificate was issued', () => issueCertificate(request)))
 }
 
@@ -74,18 +75,8 @@ async function printContents(value: string, options: { operator?: string; json?:
  */
 export async function inspect(value: string): Promise<IdentityContents> {
   const { inspectIdentity } = await import('hearsay/unstable/admin')
-  const text = /^hs-(?:pub|cert)-[0-9a-f]+$/.test(value) ? value : read(value)
+  const text = /^hs-(?:pub|cert)-[0-9a-f]+$/.test(value) ? value : await readKeyFile(value)
   return attempt(`cannot use ${value}`, () => inspectIdentity(text))
-}
-
-/**
- * Reads a file. Throws if `file` is a private key instead of a path. Without this check, a "file not found" error would
- * reveal the key.
- */
-function read(file: string): string {
-  if (file.includes('hs-sec-'))
-    throw new CliError(EXIT.usage, 'every user can read a command line: pass the file that contains the private key')
-  return attempt('the file cannot be read', () => readFileSync(file, 'utf8').trim())
 }
 
 function attempt<T>(failure: string, action: () => T): T {

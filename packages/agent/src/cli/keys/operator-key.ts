@@ -1,8 +1,9 @@
 import type { KeyChange } from 'hearsay'
+import { errorMessage, unquote, withoutComments } from 'hearsay-common'
+import { readTextInput } from 'hearsay-common/node'
 import type { AgentClient } from '../agent-client.ts'
 import type { ClientOptions } from '../command-context.ts'
 import { CliError, EXIT } from '../exit-codes.ts'
-import { readValue } from '../read-payload.ts'
 
 /** The options of a command that lists or changes keys. */
 export interface PoolOptions extends ClientOptions {
@@ -24,16 +25,36 @@ export const OPERATOR_KEY_OPTION = [
 ] as const
 
 /**
+ * Reads a key or a certificate of strict mode, without its comments. "-" reads standard input.
+ * @throws {CliError} Also if `path` is a private key, which a "file not found" error would reveal.
+ */
+export async function readKeyFile(path: string): Promise<string> {
+  return unquote(withoutComments(await readStrictFile(path)))
+}
+
+/** Like {@link readKeyFile}, but returns the whole text. */
+export async function readStrictFile(path: string): Promise<string> {
+  if (path.includes('hs-sec-'))
+    throw new CliError(EXIT.usage, 'every user can read a command line: pass the file that contains the private key')
+  try {
+    return await readTextInput(path, 'identities')
+  } catch (cause) {
+    throw new CliError(EXIT.usage, `the file cannot be read: ${errorMessage(cause)}`, { cause })
+  }
+}
+
+/**
  * Reads the file at `path`, imports the `hearsay` library, and passes both to `use`. A `HearsayError` from `use` is
  * rethrown as a usage error.
  */
 export async function withFile<T>(
   path: string,
   use: (hearsay: typeof import('hearsay'), text: string) => T,
+  read: (path: string) => Promise<string> = readKeyFile,
 ): Promise<T> {
-  const [hearsay, bytes] = await Promise.all([import('hearsay'), readValue(path === '-' ? path : `@${path}`)])
+  const [hearsay, text] = await Promise.all([import('hearsay'), read(path)])
   try {
-    return use(hearsay, bytes.toString())
+    return use(hearsay, text)
   } catch (cause) {
     throw cause instanceof hearsay.HearsayError ? new CliError(EXIT.usage, cause.message, { cause }) : cause
   }

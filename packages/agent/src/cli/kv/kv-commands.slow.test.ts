@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import { mkdtemp, readFile, rm } from 'node:fs/promises'
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { once } from 'node:events'
@@ -61,6 +61,32 @@ describe('hearsay kv', () => {
     expect([bad.code, bad.stderr]).toEqual([2, expect.stringContaining('item 1')])
     await kv('import -', { input: [Buffer.from(stdout)] })
     expect((await kv('export')).stdout).toBe(stdout)
+  })
+
+  it('imports nothing if a later item would fail or lose its value', async () => {
+    const problems = {
+      'the limit is 524288': `{"key":"k","value":"${Buffer.alloc(524_289).toString('base64')}"}`,
+      'it has "vlaue", but no "value"': '{"key":"k","vlaue":"dg=="}',
+      'nested more than 64 levels': '['.repeat(100_000) + ']'.repeat(100_000),
+    }
+    for (const [problem, item] of Object.entries(problems)) {
+      const { code, stderr } = await kv('import -', { input: [Buffer.from(`[{"key":"ok"},${item}]`)] })
+      expect([code, stderr]).toEqual([2, expect.stringContaining(problem)])
+    }
+    expect((await kv('export')).stdout).toBe('[]\n')
+  })
+
+  it('imports a file with a byte order mark, standard input, and an argument in the format of the API', async () => {
+    await writeFile(join(folder, 'kv.json'), '\ufeff[{"key":"a","value":"MQ=="}]')
+    await kv(`import @${join(folder, 'kv.json')}`)
+    await kv('import', { input: [Buffer.from('[{"key":"b","value":"Mg=="}]')] })
+    await kv('import [{"Key":"c","Value":"Mw==","Flags":7,"LockIndex":0},{"Key":"d/","Value":null}]')
+    expect(JSON.parse((await kv('export')).stdout)).toEqual([
+      { key: 'a', flags: 0, value: 'MQ==' },
+      { key: 'b', flags: 0, value: 'Mg==' },
+      { key: 'c', flags: 7, value: 'Mw==' },
+      { key: 'd/', flags: 0, value: '' },
+    ])
   })
 
   it('exports more than one read returns', async () => {

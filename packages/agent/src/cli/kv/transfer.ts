@@ -1,14 +1,13 @@
 import { fchmodSync, fstatSync } from 'node:fs'
-import { readFile } from 'node:fs/promises'
-import { text } from 'node:stream/consumers'
 import { Command } from 'commander'
-import { errorMessage, plural } from 'hearsay-common'
+import { errorMessage, formatValue, parseJson, plural } from 'hearsay-common'
+import { readTextInput } from 'hearsay-common/node'
+import { DEFAULT_MAX_BODY_BYTES } from '../../consul/route.ts'
 import { keyProblem } from '../../kv/entry.ts'
 import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
 import { CliError, EXIT } from '../exit-codes.ts'
 import { examples } from '../help.ts'
 import { kvPath } from './kv-client.ts'
-import { parseWithBigints } from './lossless-json.ts'
 import { readSnapshot } from './snapshot.ts'
 
 /** Returns the commands `hearsay kv export` and `hearsay kv import`. They use the same format as `consul kv export`. */
@@ -18,8 +17,8 @@ export function transferCommands(): Command[] {
     .argument('[PREFIX]', 'export only keys with this prefix', '')
     .action(exportKeys)
   const importing = new Command('import')
-    .description('write the keys of an export, one by one; other keys are left alone')
-    .argument('<FILE>', 'the export; "-" reads standard input')
+    .description('check an export, and then write its keys one by one; other keys are left alone')
+    .argument('[DATA]', 'the export: FILE, @FILE, "-" for standard input, or the JSON itself')
     .action(importKeys)
   return [
     examples(addClientOptions(exporting), ['hearsay kv export app/ > app.json']),
@@ -48,10 +47,12 @@ function protectOutputFile(): void {
   }
 }
 
-async function importKeys(file: string, options: ClientOptions): Promise<void> {
+async function importKeys(data: string | undefined, options: ClientOptions): Promise<void> {
+  if (data === undefined && process.stdin.isTTY)
+    throw new CliError(EXIT.usage, 'name the file to import, or pipe it to standard input')
   const { client, output } = createContext(options)
-  const items = await readExport(file).catch((cause: unknown) => {
-    throw new CliError(EXIT.usage, `nothing was imported from ${file}: ${errorMessage(cause)}`, { cause })
+  const items = await readExport(data ?? '-').catch((cause: unknown) => {
+    throw new CliError(EXIT.usage, `nothing was imported: ${errorMessage(cause)}`, { cause })
   })
   for (const [done, { key, flags, body }] of items.entries())
     await client.consul(kvPath(key), { method: 'PUT', query: { flags }, body }).catch((cause: unknown) => {
@@ -62,18 +63,43 @@ async function importKeys(file: string, options: ClientOptions): Promise<void> {
   else output.line(`imported ${plural(items.length, 'key')}`)
 }
 
-async function readExport(file: string): Promise<{ key: string; flags: string; body: Buffer }[]> {
-  const json = await (file === '-' ? text(process.stdin) : readFile(file.replace(/^@/, ''), 'utf8'))
-  const items = parseWithBigints(json)
-  if (!Array.isArray(items)) throw new Error('it is not a JSON array')
-  return items.map((item: Readonly<Record<string, unknown>> | null, index) => {
-    const { key, flags = 0n, value = '' } = item ?? {}
-    const body = Buffer.from(String(value), 'base64')
-    const hasFlags = typeof flags === 'bigint' && BigInt.asUintN(64, flags) === flags
-    if (typeof key !== 'string' || key === '' || !hasFlags || body.toString('base64') !== value)
-      throw new Error(`item ${index} needs a "key", a "value" in base64, and "flags" that fit in 64 bits`)
-    const problem = keyProblem(key)
-    if (problem !== undefined) throw new Error(`item ${index}: ${problem}`)
-    return { key, flags: String(flags), body }
+interface Item {
+  readonly key: string
+  readonly flags: string
+  readonly body: Buffer
+}
+
+/** Reads and checks a whole export, so that a mistake in it cannot leave an import half done. */
+async function readExport(data: string): Promise<Item[]> {
+  const isJson = /^\s*\[\s*[{\]]/.test(data)
+  const json = isJson ? data : await readTextInput(data.replace(/^@/, ''), 'export')
+  // Flags have 64 bits, which a number cannot hold.
+  const items = parseJson(json, (_key, value, { source = '' }) => (/^\d{1,20}$/.test(source) ? BigInt(source) : value))
+  if (!Array.isArray(items)) throw new Error('the export is not a JSON array')
+  return items.map((item: unknown, index) => {
+    try {
+      return readItem(item)
+    } catch (cause) {
+      throw new Error(`item ${index}: ${errorMessage(cause)}`, { cause })
+    }
   })
+}
+
+/** As in Consul, the names of fields can have any case, so the response of `/v1/kv` is an export too. */
+function readItem(item: unknown): Item {
+  const fields = Object.fromEntries(Object.entries(item ?? {}).map(([name, field]) => [name.toLowerCase(), field]))
+  const { key, flags = 0n, value, ...others }: Readonly<Record<string, unknown>> = fields
+  if (typeof key !== 'string' || key === '') throw new Error('it needs a "key"')
+  const refuse = (problem: string): Error => new Error(`key ${formatValue(key)}: ${problem}`)
+  const problem = keyProblem(key)
+  if (problem !== undefined) throw refuse(problem)
+  if (typeof flags !== 'bigint' || BigInt.asUintN(64, flags) !== flags)
+    throw refuse('"flags" must be a whole number that fits in 64 bits')
+  const [other] = Object.keys(others)
+  if (value === undefined && other !== undefined) throw refuse(`it has ${formatValue(other)}, but no "value"`)
+  const body = Buffer.from(typeof value === 'string' ? value : '', 'base64')
+  if (body.toString('base64') !== (value ?? '')) throw refuse('"value" must be in base64')
+  if (body.length > DEFAULT_MAX_BODY_BYTES)
+    throw refuse(`the value is ${body.length} bytes, but the limit is ${DEFAULT_MAX_BODY_BYTES}`)
+  return { key, flags: String(flags), body }
 }

@@ -1,9 +1,9 @@
-import { readdirSync, readFileSync, statSync } from 'node:fs'
+import { readdirSync, statSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { createSecureContext, rootCertificates, type SecureContext } from 'node:tls'
 import type { Finding, Logger } from 'hearsay'
 import { errorMessage } from 'hearsay-common'
-import { certificateFindings, type Credentials, readCredentials } from 'hearsay-common/node'
+import { certificateFindings, type Credentials, readCredentials, readFileBytes } from 'hearsay-common/node'
 import type { ServiceOptions } from '../api.ts'
 
 /** Where Debian, Red Hat, SUSE, Alpine and the BSDs keep the host's CA certificates. */
@@ -15,7 +15,6 @@ const BUNDLES = [
 ]
 const FOLDERS = ['/etc/ssl/certs', '/etc/pki/tls/certs']
 const PEM = /(?<!#[ \t]{0,8})-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
-const MAX_FILE_BYTES = 4 << 20
 const REFRESH_INTERVAL_MS = 2000
 
 /** The CAs that health checks trust, and their client certificate. Files are read on first use, and after a change. */
@@ -86,8 +85,7 @@ function readTrustStore(): string[] {
 }
 
 function readCertificates(file: string): string[] | null {
-  const stats = statSync(file)
-  return stats.isFile() && stats.size <= MAX_FILE_BYTES ? readFileSync(file, 'latin1').match(PEM) : null
+  return readFileBytes(file, 'pem').toString('latin1').match(PEM)
 }
 
 /** Most of the usual paths do not exist on a given host. */

@@ -110,7 +110,10 @@ export function isRetiring(value: unknown): value is Retiring {
 function checkList(list: unknown, path: string): readonly string[] {
   if (Array.isArray(list) && list.length > 0 && list.every((key) => typeof key === 'string')) return list
   const advice = 'fix it, or copy the keyring of another member'
-  throw new HearsayError('ERR_BAD_KEY', `${path} is not a JSON array of base64 keys, such as ["…"]: ${advice}`)
+  throw new HearsayError(
+    'ERR_BAD_KEY',
+    `${path} is not a JSON array of base64 keys, such as ["…"], in UTF-8: ${advice}`,
+  )
 }
 
 function parseKeyAt(key: string, location: string): Uint8Array {

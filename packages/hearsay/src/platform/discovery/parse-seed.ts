@@ -1,7 +1,8 @@
 import { Resolver } from 'node:dns/promises'
-import { readFile, stat } from 'node:fs/promises'
+import { stat } from 'node:fs/promises'
+import { resolve } from 'node:path'
 import type { HostPort } from 'hearsay-common'
-import { runProgram, splitCommand } from 'hearsay-common/node'
+import { readTextInput, runProgram, splitCommand } from 'hearsay-common/node'
 import { parseAddressLines, type SeedSource } from '../../host/seed-source.ts'
 import { discoveryError } from './discovery-error.ts'
 import { MdnsSeedSource } from './mdns-seed-source.ts'
@@ -65,9 +66,6 @@ export class SrvRecords implements SeedSource {
   }
 }
 
-/** The size limit of a seed list. It is enough for a few thousand addresses. */
-const MAX_BYTES = 1 << 16
-
 /** Reads seeds from a file, one per line. */
 class SeedFile implements SeedSource {
   readonly text: string
@@ -84,8 +82,7 @@ class SeedFile implements SeedSource {
     try {
       const stats = await stat(this.#path)
       if (!stats.isFile()) throw new Error('not a regular file')
-      if (stats.size > MAX_BYTES) throw new Error(`the file is ${stats.size} bytes, the limit is ${MAX_BYTES}`)
-      return parseAddressLines(await readFile(this.#path, 'utf8'), this.#defaultPort)
+      return parseAddressLines(await readTextInput(resolve(this.#path), 'seeds'), this.#defaultPort)
     } catch (error) {
       throw discoveryError(this.text, error, 'write one HOST:PORT per line')
     }

@@ -32,7 +32,10 @@ import { checkNodeOptions, type NodeOptions, TRANSPORTS } from '../options.ts'
 export function optionsFromEnv(
   environment: Readonly<Record<string, string | undefined>> = process.env,
 ): Omit<NodeOptions, 'plugins' | 'logger' | 'signal'> {
-  const own = ['portCount', 'dataDir'].map((key) => ({ key, kind: 'text', placeholder: '', help: '' }) as const)
+  const own = [
+    { key: 'portCount', kind: 'text', placeholder: 'N', help: '' },
+    { key: 'dataDir', kind: 'text', placeholder: 'DIR', help: '' },
+  ] as const
   const known = [...NODE_SETTINGS, ...own]
   for (const warning of unknownVariableWarnings(known.map(variableName), environment))
     process.emitWarning(`optionsFromEnv(): ${warning}`, { type: 'HearsayWarning', code: 'ERR_BAD_OPTION' })

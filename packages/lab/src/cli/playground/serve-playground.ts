@@ -14,8 +14,8 @@ const HOST = '127.0.0.1'
 
 /** Serves the playground and prints its URL. Runs until the process receives a signal. @throws CliError */
 export async function servePlayground(port: number, file: string | undefined): Promise<void> {
-  const run =
-    file === undefined ? undefined : asUsageError(() => readChecked(readInput(file), file, checkPlaygroundFile).run)
+  const text = file === undefined ? '' : await readInput(file, 'scenario')
+  const run = file === undefined ? undefined : asUsageError(() => readChecked(text, file, checkPlaygroundFile).run)
   const folder = join(dirname(createRequire(import.meta.url).resolve('hearsay-lab/package.json')), 'dist', 'playground')
   await untilInterrupted(async (signal) => {
     const server = await listen(folder, port)

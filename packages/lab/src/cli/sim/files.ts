@@ -1,11 +1,12 @@
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { CliError, EXIT } from 'hearsay-agent/internal'
 import { errorMessage } from 'hearsay-common'
+import { readTextInput } from 'hearsay-common/node'
 
 /** Reads a text file, or standard input for `-`. @throws CliError */
-export function readInput(file: string): string {
+export async function readInput(file: string, kind: 'scenario' | 'replay'): Promise<string> {
   try {
-    return readFileSync(file === '-' ? 0 : file, 'utf8')
+    return await readTextInput(file, kind)
   } catch (error) {
     throw new CliError(EXIT.usage, `cannot read ${file}: ${errorMessage(error)}`, { cause: error })
   }

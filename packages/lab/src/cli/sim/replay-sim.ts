@@ -37,7 +37,7 @@ interface Source {
 /** Replays a run from a replay file or a seed. @throws CliError */
 export async function replaySim(target: string, options: SimReplayOptions): Promise<void> {
   const moment = momentOf(options)
-  const source = sourceOf(target, options)
+  const source = await sourceOf(target, options)
   assertWithin(moment, source.scenario)
   warnOnVersionMismatch(target, source)
   const output = new Output(outputMode(options.json ?? false))
@@ -62,14 +62,15 @@ function assertWithin(moment: Moment | undefined, { durationMs }: Scenario): voi
   throw new CliError(EXIT.usage, `--until ${moment.atMs} is too late: the run ends at ${durationMs} ms`)
 }
 
-function sourceOf(target: string, { scenario }: SimReplayOptions): Source {
+async function sourceOf(target: string, { scenario }: SimReplayOptions): Promise<Source> {
   if (scenario !== undefined) {
     const seed = Number(target)
-    if (/^\d+$/.test(target) && Number.isSafeInteger(seed)) return { scenario: readScenarioFile(scenario, seed) }
+    if (/^\d+$/.test(target) && Number.isSafeInteger(seed))
+      return { scenario: readScenarioFile(scenario, seed, await readInput(scenario, 'scenario')) }
     throw new CliError(EXIT.usage, `${target} is not a seed: --scenario requires a whole number`)
   }
   if (/^\d+$/.test(target)) throw new CliError(EXIT.usage, `replaying seed ${target} requires --scenario FILE`)
-  const text = readInput(target)
+  const text = await readInput(target, 'replay')
   const source = asUsageError(() => readScenarioReplay(text, target))
   assertFits(source.scenario, `${target}: options.nodes`)
   return source

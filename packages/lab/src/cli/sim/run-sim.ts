@@ -120,7 +120,7 @@ export interface SimRunOptions {
 
 /** Runs a scenario file, and writes a replay file if a property is violated. @throws CliError */
 export async function runSim(file: string, options: SimRunOptions): Promise<void> {
-  const text = readInput(file)
+  const text = await readInput(file, 'scenario')
   const output = new Output(outputMode(options.json ?? false))
   const run = asUsageError(() =>
     readChecked(text, file, (value) => (hasProtocol(value) ? checkPlaygroundFile(value) : undefined)),
@@ -156,8 +156,8 @@ function assertActionsAccepted({ deliveries }: ScenarioOutcome): void {
   throw new CliError(EXIT.failed, `${problem}: check the actions, and that their nodes are running at those times`)
 }
 
-/** Reads a scenario file. `seed` overrides the scenario's seed. @throws CliError */
-export function readScenarioFile(file: string, seed: number | undefined, text: string = readInput(file)): Scenario {
+/** Parses the text of a scenario file. `seed` overrides the scenario's seed. @throws CliError */
+export function readScenarioFile(file: string, seed: number | undefined, text: string): Scenario {
   const scenario = asUsageError(() => readScenario(text, file))
   assertFits(scenario, `${file}: nodes`)
   return seed === undefined ? scenario : { ...scenario, seed }

@@ -1,5 +1,6 @@
-import { errorMessage, HearsayError } from 'hearsay-common'
-import { type Document, isCollection, isScalar, LineCounter, parseDocument } from 'yaml'
+import { parseYaml } from 'hearsay-agent/internal'
+import { errorMessage, HearsayError, parseBoolean, parseDuration } from 'hearsay-common'
+import { type Document, isCollection, isPair, isScalar, visit } from 'yaml'
 import { ExperimentOptionError } from '../option-error.ts'
 import { checkScenario, isValidationError } from './check-scenario.ts'
 import type { Scenario } from './scenario.ts'
@@ -19,17 +20,30 @@ export function readScenario(text: string, path: string): Scenario {
  * Parses YAML or JSON and validates the result with `check`. Reports errors in the same way as {@link readScenario}.
  */
 export function readChecked<T>(text: string, path: string, check: (value: unknown) => T): T {
-  const lines = new LineCounter()
-  const document = parseDocument(text, { lineCounter: lines, prettyErrors: false })
-  const [problem] = document.errors
-  if (problem !== undefined) throw optionError(`${path}:${lines.linePos(problem.pos[0]).line}: ${problem.message}`)
+  const { document, lineAt } = parseYaml(text, path, (where, problem) => optionError(`${where}: ${problem}`))
+  parseTypedValues(document)
   const value = valueOf(document, path)
   try {
     return check(value)
   } catch (error) {
     if (!isValidationError(error)) throw error
-    throw optionError(`${path}:${lineOf(document, lines, fieldOf(error))}: ${error.message}`)
+    throw optionError(`${lineAt(offsetOf(document, fieldOf(error)))}: ${error.message}`)
   }
+}
+
+/** Converts the texts that settings also accept: a time such as `1m30s`, and `yes` or `no` as an option. */
+function parseTypedValues(document: Document): void {
+  visit(document, {
+    Pair(_, { key, value }, ancestors) {
+      const name = String(key)
+      if (['tags', 'label', 'region', 'zone'].includes(name)) return visit.SKIP
+      if (!isScalar(value) || typeof value.value !== 'string') return undefined
+      const isOption = ancestors.some((one) => isPair(one) && ['options', 'swim', 'accrual'].includes(String(one.key)))
+      if (name === 'at' || name.endsWith('Ms')) value.value = parseDuration(value.value, 'ms') ?? value.value
+      else if (isOption || name === 'accrual') value.value = parseBoolean(value.value) ?? value.value
+      return undefined
+    },
+  })
 }
 
 /** Converts a YAML document to a value. Throws if an alias is unresolved or expands excessively. */
@@ -49,16 +63,16 @@ function fieldOf(error: Error): string[] {
 }
 
 /**
- * Returns a field's line number. If the field is missing from the file, returns the line of its closest existing
- * ancestor.
+ * Returns a field's offset in the text. If the field is missing from the file, returns the offset of its closest
+ * existing ancestor.
  */
-function lineOf(document: Document, lines: LineCounter, field: readonly string[]): number {
+function offsetOf(document: Document, field: readonly string[]): number {
   for (let depth = field.length; depth > 0; depth--) {
     const path = field.slice(0, depth).map((part) => (/^\d+$/.test(part) ? Number(part) : part))
     const node = document.getIn(path, true)
-    if ((isScalar(node) || isCollection(node)) && node.range != null) return lines.linePos(node.range[0]).line
+    if ((isScalar(node) || isCollection(node)) && node.range != null) return node.range[0]
   }
-  return 1
+  return 0
 }
 
 function optionError(message: string): ExperimentOptionError {

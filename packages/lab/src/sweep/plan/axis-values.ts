@@ -1,4 +1,4 @@
-import { trimFloatNoise } from 'hearsay-common'
+import { parseBoolean, parseDuration, trimFloatNoise } from 'hearsay-common'
 import { isMap, isScalar, isSeq, type YAMLMap } from 'yaml'
 
 /** Thrown for an invalid value. The caller adds the file name and line number to the message. */
@@ -16,11 +16,11 @@ export interface ValueSource {
  *
  * @throws InvalidValueError
  */
-export function readAxis(node: unknown): ValueSource {
-  if (isMap(node)) return spaced(node)
+export function readAxis(node: unknown, name: string): ValueSource {
+  if (isMap(node)) return spaced(node, name)
   if (!isSeq(node))
     throw new InvalidValueError('must be a list, or {from, to, steps}; a single value belongs under "fixed"')
-  return listed(node.items, readNumber)
+  return listed(node.items, (item) => readNumber(item, name))
 }
 
 /** Parses a list of seeds. A single number N means the seeds 1 to N. @throws InvalidValueError */
@@ -30,9 +30,13 @@ export function readSeeds(node: unknown): ValueSource {
   return { size, values: () => Array.from({ length: size }, (_, i) => i + 1) }
 }
 
-/** Parses a number. `true` and `false` are read as 1 and 0. @throws InvalidValueError */
-export function readNumber(node: unknown): number {
-  const value = isScalar(node) ? node.value : undefined
+/**
+ * Parses the value of a parameter. A boolean, such as `true` or `no`, is read as 1 or 0. A parameter whose name ends in
+ * `Ms` also takes a duration. @throws InvalidValueError
+ */
+export function readNumber(node: unknown, name: string): number {
+  let value = isScalar(node) ? node.value : undefined
+  if (typeof value === 'string') value = name.endsWith('Ms') ? parseDuration(value, 'ms') : parseBoolean(value)
   if (typeof value === 'boolean') return value ? 1 : 0
   if (typeof value === 'number' && Number.isFinite(value)) return value
   throw new InvalidValueError('must be a number')
@@ -45,13 +49,13 @@ function listed(items: readonly unknown[], read: (item: unknown) => number): Val
 
 const STEP_KEYS = ['from', 'to', 'steps']
 
-function spaced(node: YAMLMap): ValueSource {
+function spaced(node: YAMLMap, name: string): ValueSource {
   const keys = node.items.map(({ key }) => String(isScalar(key) ? key.value : key))
   if (keys.length !== STEP_KEYS.length || STEP_KEYS.some((key) => !keys.includes(key))) {
     throw new InvalidValueError('must have exactly the keys from, to and steps')
   }
-  const from = readNumber(node.get('from', true))
-  const to = readNumber(node.get('to', true))
+  const from = readNumber(node.get('from', true), name)
+  const to = readNumber(node.get('to', true), name)
   const size = readCount(node.get('steps', true), 2, 'needs a whole number of at least 2 steps')
   const at = (i: number): number => trimFloatNoise(from + ((to - from) * i) / (size - 1))
   return { size, values: () => distinct(Array.from({ length: size }, (_, i) => at(i))) }

@@ -1,14 +1,13 @@
-import { readFileSync, statSync } from 'node:fs'
+import { parseYaml } from 'hearsay-agent/internal'
 import { didYouMean, errorMessage } from 'hearsay-common'
-import { isMap, isScalar, LineCounter, type Pair, parseDocument } from 'yaml'
+import { readTextFile } from 'hearsay-common/node'
+import { isMap, isScalar, type Pair } from 'yaml'
 import { findTask, tasks } from '../tasks/index.ts'
 import { validateValue, type SweepTask } from '../tasks/task.ts'
 import { readAxis, readNumber, readSeeds, type ValueSource, InvalidValueError } from './axis-values.ts'
 import { SweepError } from './sweep-error.ts'
 import { MAX_POINTS, type SweepPlan } from './sweep-plan.ts'
 
-/** The maximum size of a sweep file, so that a mistyped path to a huge file cannot exhaust memory. */
-const MAX_BYTES = 1 << 20
 const KEYS = ['task', 'grid', 'seeds', 'fixed']
 
 /**
@@ -22,11 +21,7 @@ export function readSweepFile(path: string): SweepPlan {
 
 /** Parses the text of a sweep file. @throws SweepError */
 export function parseSweep(text: string, path: string): SweepPlan {
-  const lines = new LineCounter()
-  const document = parseDocument(text, { lineCounter: lines, prettyErrors: false })
-  const lineAt = (offset: number): string => `${path}:${lines.linePos(offset).line}`
-  const [problem] = document.errors
-  if (problem !== undefined) throw new SweepError(lineAt(problem.pos[0]), problem.message)
+  const { document, lineAt } = parseYaml(text, path, (where, problem) => new SweepError(where, problem))
   const entries = new Entries(document.contents, lineAt, { where: `${path}:1`, label: '', example: 'task: spread' })
   entries.rejectUnknownKeys(KEYS, 'key')
   const task = readTask(entries, path)
@@ -125,7 +120,7 @@ function readGrid(entries: Entries, task: SweepTask): Grid {
   const names = grid?.names ?? []
   const axes = names.map((name) => ({
     name,
-    source: (grid as Entries).read(name, () => readAxis(grid?.get(name))),
+    source: (grid as Entries).read(name, () => readAxis(grid?.get(name), name)),
   }))
   return { entries: grid, task, axes }
 }
@@ -137,7 +132,7 @@ function readFixed(entries: Entries, task: SweepTask, grid: Grid): Record<string
   const duplicate = fixed.names.find((name) => grid.axes.some((axis) => axis.name === name))
   if (duplicate !== undefined) throw new SweepError(fixed.locationOf(duplicate), `${duplicate} is also in the grid`)
   return Object.fromEntries(
-    fixed.names.map((name) => [name, fixed.read(name, () => checked(task, name, readNumber(fixed.get(name))))]),
+    fixed.names.map((name) => [name, fixed.read(name, () => checked(task, name, readNumber(fixed.get(name), name)))]),
   )
 }
 
@@ -174,11 +169,8 @@ function unknownName(label: string, name: string, known: readonly string[]): str
 
 function readText(path: string): string {
   try {
-    const { size } = statSync(path)
-    if (size > MAX_BYTES) throw new SweepError(path, `has ${size} bytes, but the limit is ${MAX_BYTES}`)
-    return readFileSync(path, 'utf8')
+    return readTextFile(path, 'sweep')
   } catch (error) {
-    if (error instanceof SweepError) throw error
     throw new SweepError(path, `cannot be read: ${errorMessage(error)}`, { cause: error })
   }
 }
