@@ -244,14 +244,7 @@ describe('the dashboard', () => {
     await button('Edit').click()
     await page.getByLabel('New value').fill('mine')
     await consul(n1, 'kv/leader?flags=7', 'theirs')
-    // The second poll starts after the first one has shown the other value.
-    for (let poll = 0; poll < 2; poll++) await page.waitForRequest((one) => one.url().includes('kv?key='))
-    await confirm('Save')
-    await see('has changed since it was read')
-    await button('Cancel').click()
-    await button('Discard changes').click()
-    await button('Edit').click()
-    await page.getByLabel('New value').fill('mine')
+    await see('Another client has changed this key')
     await confirm('Save')
     await page.getByRole('group', { name: 'Value' }).getByText('mine').waitFor()
     expect(await (await consul(n1, 'kv/leader')).json()).toMatchObject([{ Flags: 7, Value: btoa('mine'), Session: id }])
@@ -260,7 +253,7 @@ describe('the dashboard', () => {
     await page.reload() // ending the session has changed the key
     await confirm('Delete')
     await expectRows('Keys', [['config/']])
-    await finish(409)
+    await finish()
   })
 
   it('explains a strong store that is missing or down', async () => {

@@ -55,7 +55,7 @@ export class KvBrowser {
     const { value, flags = 0n, session = '' } = stored ?? {}
     return {
       schema: SCHEMA,
-      value: value === undefined ? null : preview(value, PREVIEW_BYTES.value),
+      value: value === undefined ? null : preview(value, PREVIEW_BYTES.value, 'bytes'),
       flags: String(flags),
       modifyIndex: strong === undefined ? null : consulIndex(entry?.modRevision ?? 0),
       session: session || null,

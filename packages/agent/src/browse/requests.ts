@@ -1,9 +1,18 @@
+import type { CodecName } from 'hearsay'
 import * as v from 'valibot'
+import { codecField } from '../http/bodies.ts'
 
 /** Selects a page of keys. */
 export interface PageQuery {
   readonly prefix: string
   readonly after?: string | undefined
+}
+
+/** `GET store/value`. */
+export interface StoreValueQuery {
+  readonly store: string
+  readonly key: string
+  readonly codec?: CodecName | undefined
 }
 
 /** `PUT kv`. */
@@ -43,9 +52,10 @@ export const storeKeysQuery: v.GenericSchema<unknown, PageQuery & { store: strin
   v.strictObject({ store: name, ...page, quarantined: v.optional(v.picklist(['true', 'false']), 'false') })
 
 /** `GET store/value`. */
-export const storeValueQuery: v.GenericSchema<unknown, { store: string; key: string }> = v.strictObject({
+export const storeValueQuery: v.GenericSchema<unknown, StoreValueQuery> = v.strictObject({
   store: name,
   key: name,
+  codec: codecField,
 })
 
 /** `GET kv/keys`. */

@@ -10,6 +10,11 @@ export interface Preview {
   readonly isBinary: boolean
   readonly isTruncated: boolean
   readonly text: string
+  /**
+   * Present if `text` shows a decoded value of the `structured` codec. With `json`, writing `text` with that codec gives
+   * the same bytes. With `javascript`, `text` is only for display.
+   */
+  readonly notation?: 'json' | 'javascript'
 }
 
 /** The latest result of a health check. */
@@ -119,6 +124,8 @@ export interface StoreValueResponse extends Versioned {
   readonly valueCount: number
   readonly writtenAt: number | null
   readonly expiresAt: number | null
+  /** The time until the key expires. */
+  readonly ttlMs: number | null
   /** The member that signed the write, in strict mode. */
   readonly writer: string | null
 }

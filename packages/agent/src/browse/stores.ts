@@ -4,7 +4,7 @@ import { RequestError } from '../http/request-error.ts'
 import { SCHEMA } from '../http/responses.ts'
 import { type KeySource, readPage } from './key-page.ts'
 import { preview, PREVIEW_BYTES } from './preview.ts'
-import type { PageQuery } from './requests.ts'
+import type { PageQuery, StoreValueQuery } from './requests.ts'
 import type { KeyPageResponse, StoreValueResponse } from './responses.ts'
 
 const MAX_VALUES = 8
@@ -24,18 +24,16 @@ export async function listStoreKeys(
 }
 
 /** Returns a preview of each of a key's values. */
-export async function readStoreValue(
-  stores: AgentStores,
-  query: { readonly store: string; readonly key: string },
-): Promise<StoreValueResponse> {
+export async function readStoreValue(stores: AgentStores, query: StoreValueQuery): Promise<StoreValueResponse> {
   const {
     values = [],
     writtenAt = null,
     expiresAt = null,
     writer = null,
   } = (await openStore(stores, query.store)).get(query.key) ?? {}
-  const previews = values.slice(0, MAX_VALUES).map((value) => preview(value, PREVIEW_BYTES.value))
-  return { schema: SCHEMA, values: previews, valueCount: values.length, writtenAt, expiresAt, writer }
+  const previews = values.slice(0, MAX_VALUES).map((value) => preview(value, PREVIEW_BYTES.value, query.codec))
+  const ttlMs = expiresAt === null ? null : Math.max(1, Math.round(expiresAt - Date.now()))
+  return { schema: SCHEMA, values: previews, valueCount: values.length, writtenAt, expiresAt, ttlMs, writer }
 }
 
 async function openStore(stores: AgentStores, name: string): Promise<ReplicatedStore> {

@@ -37,18 +37,13 @@ export function readTopicMessage(argument = ''): Promise<Buffer> {
  * @throws {CliError} If the application could not decode the value.
  */
 export async function encodeFor(subject: string, codec: string | null | undefined, value: Buffer): Promise<Uint8Array> {
+  if (codec !== 'json' && codec !== 'structured') return value
+  const { encodeText, isStructured } = await import('../encode-text.ts')
   try {
-    if (codec === 'json') JSON.parse(value.toString())
-    if (codec !== 'structured') return value
-    const { decodeStructured, encodeStructured } = await import('hearsay/plugin-api')
-    try {
-      return encodeStructured(JSON.parse(value.toString()))
-    } catch {
-      decodeStructured(value) // such as the output of "hearsay store get"
-      return value
-    }
+    return encodeText(codec, value)
   } catch (cause) {
-    throw new CliError(EXIT.usage, `${subject} has the codec ${codec}: pass JSON, such as true or '"on"'`, { cause })
+    if (codec === 'structured' && isStructured(value)) return value // such as the output of "hearsay store get"
+    throw new CliError(EXIT.usage, `${subject}: ${(cause as Error).message}`, { cause })
   }
 }
 

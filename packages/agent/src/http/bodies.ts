@@ -1,5 +1,5 @@
 import * as v from 'valibot'
-import type { Delivery, OrderName, OverflowPolicy, QueryOptions } from 'hearsay'
+import type { CodecName, Delivery, OrderName, OverflowPolicy, QueryOptions } from 'hearsay'
 import { CHOICES, LIMITS } from 'hearsay/unstable/admin'
 import { LOG_LEVELS, type LogLevel } from '../log/log-level.ts'
 
@@ -51,6 +51,9 @@ export function payloadFields(maxLength: number): { payload: Optional<string>; p
     payloadBase64: v.optional(v.pipe(v.string(), v.maxLength(maxLength), v.check(isBase64, 'must be valid base64'))),
   }
 }
+
+/** The application's codec, for which the agent converts a value to or from text. */
+export const codecField: Optional<CodecName> = v.optional(v.picklist(['bytes', 'text', 'json', 'structured']))
 
 /** Returns whether `text` is base64. Valibot's own check overflows the stack on megabytes of input. */
 function isBase64(text: string): boolean {
@@ -113,9 +116,13 @@ const topicName = v.pipe(v.string(), v.maxLength(MAX_TEXT))
 export const PUBLISH_BODY_BYTES: number = Math.ceil(LIMITS.messageBytes / 3) * 4 + 16_384
 
 /** `POST publish`. */
-export const publishBody: v.GenericSchema<unknown, PayloadBody & { topic: string; delivery: Delivery }> = v.pipe(
+export const publishBody: v.GenericSchema<
+  unknown,
+  PayloadBody & { topic: string; delivery: Delivery; codec?: CodecName | undefined }
+> = v.pipe(
   v.strictObject({
     topic: topicName,
+    codec: codecField,
     delivery: v.optional(v.picklist(CHOICES.delivery), 'repaired'),
     ...payloadFields(PUBLISH_BODY_BYTES),
   }),

@@ -1,11 +1,12 @@
 import { createRequire } from 'node:module'
 import type { FastifyInstance, FastifyReply } from 'fastify'
-import type { HearsayNode, LeaveResult, NodeEvent, TraceOptions } from 'hearsay'
+import type { HearsayNode, LeaveResult, NodeEvent } from 'hearsay'
 import { badOption, isVisitor } from 'hearsay-common'
 import type { AgentStores } from '../agent-stores.ts'
 import { recoverMembers, takeInventory } from '../diagnosis/inventory.ts'
 import { addDnsRoutes } from '../dns/dns-routes.ts'
 import type { DnsServer } from '../dns/dns-server.ts'
+import { encodeText } from '../encode-text.ts'
 import type { KvTarget } from '../kv/kv-target.ts'
 import type { AgentNode } from '../options.ts'
 import { addAlertmanagerRoutes } from './alertmanager-routes.ts'
@@ -53,6 +54,7 @@ import {
 } from './responses.ts'
 import { addRingRoutes } from './ring-routes.ts'
 import { singleFlight } from './single-flight.ts'
+import { stableTraces } from './stable-traces.ts'
 import type { StatusResponse } from './status-response.ts'
 import { addStoreRecoveryRoutes } from './store-recovery-routes.ts'
 import { addStoreRoutes } from './store-routes.ts'
@@ -240,13 +242,14 @@ function addTopicRoutes(http: FastifyInstance, node: HearsayNode): void {
     '/v1/hearsay/publish',
     { bodyLimit: PUBLISH_BODY_BYTES },
     async (request, reply): Promise<PublishResponse> => {
-      const { topic: name, delivery, ...payload } = validate(publishBody, request.body)
+      const { topic: name, delivery, codec, ...payload } = validate(publishBody, request.body)
+      const message = encodeText(codec, decodePayload(payload))
       const disconnected = new AbortController()
       reply.raw.once('close', () => disconnected.abort()) // stop waiting for slow subscribers if the client disconnects
       const topic = node.topic(name, { delivery })
       // so that `sentTo` is right for the agent's first message too; the message is delivered either way
       if (node.members().length > 1) await topic.ready({ signal: AbortSignal.timeout(1000) }).catch(() => {})
-      return { schema: SCHEMA, ...(await topic.publish(decodePayload(payload), { signal: disconnected.signal })) }
+      return { schema: SCHEMA, ...(await topic.publish(message, { signal: disconnected.signal })) }
     },
   )
   http.get('/v1/hearsay/subscribe', (request, reply) => {
@@ -254,7 +257,7 @@ function addTopicRoutes(http: FastifyInstance, node: HearsayNode): void {
     return sendTopic(node.topic(topic, options), reply)
   })
   const sendTestMessage = singleFlight(() => node.sendTestMessage())
-  const trace = singleFlight((id: string, options: TraceOptions) => node.trace(id, options))
+  const trace = singleFlight(stableTraces(node))
   http.post(
     '/v1/hearsay/test-message',
     (): Promise<PublishResponse> => sendTestMessage().then((result) => ({ schema: SCHEMA, ...result })),

@@ -1,6 +1,6 @@
-import type { KeySelection, RestoreOptions } from 'hearsay'
+import type { CodecName, KeySelection, RestoreOptions } from 'hearsay'
 import * as v from 'valibot'
-import { hasAtMostOnePayload, BOTH_PAYLOADS_MESSAGE, payloadFields, type PayloadBody } from './bodies.ts'
+import { codecField, hasAtMostOnePayload, BOTH_PAYLOADS_MESSAGE, payloadFields, type PayloadBody } from './bodies.ts'
 
 /** The base64 length of the largest value that a store can accept (4 MiB). */
 const MAX_VALUE_TEXT = 5_592_408
@@ -106,11 +106,12 @@ export const watchQuery: v.GenericSchema<unknown, StoreSelector & { prefix: stri
 /** `PUT store`. */
 export const setBody: v.GenericSchema<
   unknown,
-  StoreSelector & PayloadBody & WriteAck & { key: string; ttlMs?: number | undefined }
+  StoreSelector & PayloadBody & WriteAck & { key: string; ttlMs?: number | undefined; codec?: CodecName | undefined }
 > = v.pipe(
   v.strictObject({
     store,
     key: text,
+    codec: codecField,
     ttlMs: v.optional(v.number()),
     replicas: v.optional(v.number()),
     timeoutMs: v.optional(v.number()),

@@ -1,6 +1,7 @@
 import type { FastifyInstance, FastifyReply } from 'fastify'
 import type { ReplicatedStore, StoredWrite, WriteAckOptions } from 'hearsay'
 import type { AgentStores } from '../agent-stores.ts'
+import { encodeText } from '../encode-text.ts'
 import { decodePayload } from './bodies.ts'
 import { LineStream, sendLines } from './line-stream.ts'
 import { RequestError } from './request-error.ts'
@@ -70,8 +71,8 @@ function addKeyRoutes(http: FastifyInstance, stores: AgentStores): void {
     return stores.useExistingOrDefault(store, (open) => read(stores, open, key))
   })
   http.put('/v1/hearsay/store', { bodyLimit: VALUE_BODY_BYTES }, (request): Promise<WriteResponse> => {
-    const { store, key, ttlMs, replicas, timeoutMs, ...payload } = validate(setBody, request.body)
-    const write = { key, value: decodePayload(payload), ...(ttlMs === undefined ? {} : { ttlMs }) }
+    const { store, key, codec, ttlMs, replicas, timeoutMs, ...payload } = validate(setBody, request.body)
+    const write = { key, value: encodeText(codec, decodePayload(payload)), ...(ttlMs === undefined ? {} : { ttlMs }) }
     return stores.use(store, (open) => applyWrite(stores, open, write, { replicas, timeoutMs }))
   })
   http.delete('/v1/hearsay/store', (request): Promise<WriteResponse> => {

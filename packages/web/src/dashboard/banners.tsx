@@ -2,7 +2,7 @@ import { count, duration, number, shorten } from '../views/format.ts'
 import { Badge, Banner } from '../views/parts.tsx'
 import { cluster, clusterAgeMs, feedError, isStale } from './feed.ts'
 import { isReadOnly } from './request.ts'
-import { signOut } from './session.ts'
+import { signOut, signOutFailure } from './session.ts'
 import { token } from './token.ts'
 
 /** Shows the name of the observing node in the top bar. */
@@ -19,8 +19,19 @@ export function Observer() {
         </>
       )}
       {isReadOnly.value && <Badge tone="info">Read-only token</Badge>}
-      {token.value !== '' && <button onClick={signOut}>Sign out</button>}
+      {token.value !== '' && <button onClick={() => void signOut()}>Sign out</button>}
     </>
+  )
+}
+
+/** Warns that the agent has not confirmed a sign-out. */
+export function SignOutBanner() {
+  if (signOutFailure.value === undefined || token.value !== '') return null
+  return (
+    <Banner tone="bad" title="Signing out has failed.">
+      {signOutFailure.value.error.message.replace(/\.?$/, '.')} This browser has forgotten its token, but the address
+      that you signed in with works until the agent stops. <button onClick={() => void signOut()}>Try again</button>
+    </Banner>
   )
 }
 

@@ -2,9 +2,10 @@ import { render } from 'preact'
 import { Boundary, Empty, Page } from '../views/parts.tsx'
 import { href, route } from '../views/route.ts'
 import { Shell } from '../views/shell.tsx'
-import { ConnectionBanner, Observer, PartitionBanners } from './banners.tsx'
+import { ConnectionBanner, Observer, PartitionBanners, SignOutBanner } from './banners.tsx'
 import { DemoPanel } from './demo-controls.tsx'
 import { feedError, followFeed, hasCluster } from './feed.ts'
+import { keepFocus } from './keep-focus.ts'
 import { SCREENS } from './screens.ts'
 import { startSession } from './session.ts'
 import { SignIn } from './sign-in.tsx'
@@ -13,6 +14,7 @@ function App() {
   const isSignedOut = feedError.value?.status === 401
   return (
     <Shell name="dashboard" nav={isSignedOut ? [] : SCREENS} status={isSignedOut || <Observer />}>
+      <SignOutBanner />
       {isSignedOut ? (
         <SignIn />
       ) : (
@@ -50,4 +52,5 @@ function NotFound() {
 }
 
 void startSession().then(followFeed)
+keepFocus()
 render(<App />, document.body)

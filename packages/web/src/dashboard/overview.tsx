@@ -23,6 +23,7 @@ const EVENTS: Readonly<Record<MemberTransition['type'], readonly [Tone, string]>
 /** The first screen: the state of the cluster at a glance. */
 export function Overview() {
   const doctor = usePoll<LatestDoctorResponse>(DOCTOR_PATH, 2000)
+  const services = usePoll<ServicesResponse>('/v1/hearsay/services', 2000).data?.services
   if (cluster.value === undefined) return null
   const { name, address, version, uptimeMs, counts, transitions, traffic } = cluster.value
   const members = (label: string, value: number, tone: Tone | undefined) => (
@@ -40,12 +41,17 @@ export function Overview() {
       description={`${isStale.value ? 'At the last update: ' : ''}${describeHealth(cluster.value)}`}
     >
       <DoctorBanners checks={doctor.data?.checks ?? []} />
-      <ServicesBanner />
+      <ServicesBanner services={services} />
       <Stats>
         {members('Alive', counts.alive, 'ok')}
         {members('Suspect', counts.suspect, 'warn')}
         {members('Failed', counts.failed, 'bad')}
         {members('Leaving or left', counts.leaving + counts.left, undefined)}
+        <Stat
+          label="Services"
+          value={number(services?.length ?? Number.NaN)}
+          unit={services?.length === 1 ? 'service' : 'services'}
+        />
         <Stat label="Agent uptime" value={uptime} />
       </Stats>
       <DemoPanel />
@@ -73,8 +79,7 @@ export function Overview() {
   )
 }
 
-function ServicesBanner() {
-  const { services = [] } = usePoll<ServicesResponse>('/v1/hearsay/services', 2000).data ?? {}
+function ServicesBanner({ services = [] }: { readonly services: ServicesResponse['services'] | undefined }) {
   const failing = services.filter(({ warning, critical }) => warning + critical > 0)
   if (failing.length === 0) return null
   return (

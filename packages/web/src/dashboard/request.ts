@@ -21,7 +21,7 @@ export interface RequestOptions {
   readonly method?: string
   /** The request body. A string is sent unchanged, and an object is sent as JSON. */
   readonly body?: string | object
-  readonly signal?: AbortSignal
+  readonly signal?: AbortSignal | undefined
   /** Default: the session token. */
   readonly token?: string
   /** The time limit for the whole response, in milliseconds. Default: 10,000. */

@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks'
 import { Banner, Card, Field, Page } from '../views/parts.tsx'
 import { isDemo } from './request.ts'
-import { isToken, signIn, signInError } from './session.ts'
+import { isToken, signIn, signInError, tokenIn } from './session.ts'
 import { token } from './token.ts'
 
 /** Asks for the agent's token. */
@@ -9,7 +9,7 @@ export function SignIn() {
   const [text, setText] = useState('')
   const submit = (event: Event): void => {
     event.preventDefault()
-    void signIn(text.trim())
+    void signIn(tokenIn(text))
   }
   return (
     <div class="sign-in stack">
@@ -18,19 +18,19 @@ export function SignIn() {
         <Card>
           {isDemo.value ? (
             <p>
-              Open the address that <code>hearsay up</code> has printed, or paste the token at its end.
+              Open the address that <code>hearsay up</code> has printed, or paste it here.
             </p>
           ) : (
             <p>
-              On the agent’s machine, run <code>hearsay ui</code> and open the address that it prints. Or paste the
-              output of <code>hearsay token</code> here.
+              On the agent’s machine, run <code>hearsay ui</code> and open the address that it prints. Or paste that
+              address, or the output of <code>hearsay token</code>, here.
             </p>
           )}
           <form class="stack" onSubmit={submit}>
-            <Field label="Token">
+            <Field label="Token or address">
               <input type="password" autocomplete="off" onInput={(event) => setText(event.currentTarget.value)} />
             </Field>
-            <button class="primary" disabled={!isToken(text.trim())}>
+            <button class="primary" disabled={!isToken(tokenIn(text))}>
               Sign in
             </button>
           </form>

@@ -1,4 +1,4 @@
-import { useEffect, useState } from 'preact/hooks'
+import { useEffect, useRef, useState } from 'preact/hooks'
 import { ByteBudget, now, repeat } from './polling.ts'
 import { type ApiError, request, type RequestOptions } from './request.ts'
 
@@ -12,10 +12,12 @@ export interface Poll<T> {
   readonly ageMs: number
   /** Repeats the request now, for example after an action. */
   readonly refresh: () => void
+  /** Sends one request now, and resolves once `data` is at least as new as its response. @throws {ApiError} */
+  readonly read: () => Promise<T>
 }
 
 interface Result<T> {
-  readonly path?: string
+  readonly path?: string | undefined
   readonly data?: T
   readonly error?: ApiError
   readonly at?: number
@@ -42,18 +44,33 @@ export function usePoll<T>(
 ): Poll<T> {
   const [result, setResult] = useState<Result<T>>({})
   const [round, setRound] = useState(0)
+  /** The numbers of the last request and of the one that is shown. A slow response must not replace a newer one. */
+  const requests = useRef({ path, sent: 0, shown: 0 }).current
+  requests.path = path
+  const read = async (signal?: AbortSignal): Promise<T> => {
+    const number = ++requests.sent
+    const show = (outcome: Result<T>): void => {
+      if (signal?.aborted === true || number < requests.shown || path !== requests.path) return
+      requests.shown = number
+      setResult((last) => ({ ...(outcome.error && last.path === path ? last : {}), ...outcome, path }))
+    }
+    try {
+      const data = await request<T>(path ?? '', { ...options, signal, onBytes: budget.spend })
+      show({ data, at: Date.now() })
+      return data
+    } catch (error) {
+      show({ error: error as ApiError })
+      throw error
+    }
+  }
   useEffect(() => {
     if (path === undefined) return undefined
     const stop = new AbortController()
-    const step = async (): Promise<number> => {
-      const outcome = await request<T>(path, { ...options, signal: stop.signal, onBytes: budget.spend }).then(
-        (data): Result<T> => ({ data, at: Date.now() }),
-        (error: ApiError): Result<T> => ({ error }),
+    const step = (): Promise<number> =>
+      read(stop.signal).then(
+        () => everyMs,
+        (error: ApiError) => (error.status === 0 ? Math.min(everyMs, RETRY_MS) : everyMs),
       )
-      if (!stop.signal.aborted)
-        setResult((last) => ({ ...(outcome.error && last.path === path ? last : {}), ...outcome, path }))
-      return outcome.error?.status === 0 ? Math.min(everyMs, RETRY_MS) : everyMs
-    }
     void repeat(step, budget, stop.signal)
     return () => stop.abort()
   }, [path, everyMs, round])
@@ -65,5 +82,6 @@ export function usePoll<T>(
       return at === undefined ? 0 : Math.max(0, now.value - at)
     },
     refresh: () => setRound((count) => count + 1),
+    read: () => read(),
   }
 }

@@ -1,6 +1,7 @@
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
 import { number, quantity } from './format.ts'
+import { useHistoryState } from './history-state.ts'
 import { Empty } from './parts.tsx'
 
 /** A column of a {@link Table}. It needs `value`, `render` or both. */
@@ -27,12 +28,13 @@ interface TableProps<Row> {
 }
 
 const COLLATOR = new Intl.Collator('en', { numeric: true })
+const UNCHANGED = { search: '', sort: { label: '', sign: 1 }, page: 0 }
 
 /** A sortable table. It renders one page at a time, so it stays fast with any number of rows. */
 export function Table<Row>({ label, rows, columns, rowKey, filter = false, empty, pageSize = 25 }: TableProps<Row>) {
-  const [search, setSearch] = useState('')
-  const [sort, setSort] = useState({ label: '', sign: 1 })
-  const [wantedPage, setPage] = useState(0)
+  const [view, setView] = useHistoryState(`table ${label}`, UNCHANGED)
+  const { search, sort, page: wantedPage } = view
+  const setPage = (page: number): void => setView({ ...view, page })
   if (rows.length === 0) return <Empty>{empty ?? 'There is nothing to show yet.'}</Empty>
 
   const words = search.toLowerCase().split(' ').filter(Boolean)
@@ -51,7 +53,7 @@ export function Table<Row>({ label, rows, columns, rowKey, filter = false, empty
   const header = ({ label: name, value, numeric }: Column<Row>) => {
     const sign = sort.label === name ? sort.sign : 0
     const button = (
-      <button class="plain" onClick={() => setSort({ label: name, sign: sign === 1 ? -1 : 1 })}>
+      <button class="plain" onClick={() => setView({ ...view, sort: { label: name, sign: sign === 1 ? -1 : 1 } })}>
         {name}
         {sign !== 0 && <span aria-hidden="true">{sign === 1 ? '↑' : '↓'}</span>}
       </button>
@@ -65,17 +67,14 @@ export function Table<Row>({ label, rows, columns, rowKey, filter = false, empty
   }
   return (
     <div class="stack">
-      {filter && (
+      {(filter || search !== '') && (
         <div class="row">
           <input
             type="search"
             aria-label={`Filter ${label.toLowerCase()}`}
             placeholder="Filter"
             value={search}
-            onInput={({ currentTarget }) => {
-              setSearch(currentTarget.value)
-              setPage(0)
-            }}
+            onInput={({ currentTarget }) => setView({ sort, search: currentTarget.value, page: 0 })}
           />
         </div>
       )}

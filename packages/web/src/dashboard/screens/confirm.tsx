@@ -52,9 +52,9 @@ export function Confirm({ label, question, children, action, onOpen, ...button }
             <button type="button" onClick={() => dialog.current?.close()}>
               Cancel
             </button>
-            <button type="button" class="primary" disabled={state.isBusy === true} onClick={run}>
+            <WriteButton type="button" class="primary" isBusy={state.isBusy === true} onClick={run}>
               {label}
-            </button>
+            </WriteButton>
           </div>
         </div>
       </dialog>

@@ -1,5 +1,5 @@
 import type { KeyPageResponse, KeyRow } from 'hearsay-agent'
-import type { ComponentChildren } from 'preact'
+import { type ComponentChildren, Fragment } from 'preact'
 import { useEffect, useRef } from 'preact/hooks'
 import { bytes, shorten } from '../../views/format.ts'
 import { Card, Empty } from '../../views/parts.tsx'
@@ -104,7 +104,6 @@ export function KeyBrowser({
         </Loaded>
       </Card>
       <Card
-        key={selected}
         title={selected ?? 'Value'}
         actions={
           <Lookup
@@ -115,7 +114,11 @@ export function KeyBrowser({
           />
         }
       >
-        {selected === null ? <Empty>Select a key, or enter a new one to create it.</Empty> : children(selected)}
+        {selected === null ? (
+          <Empty>Select a key, or enter a new one to create it.</Empty>
+        ) : (
+          <Fragment key={selected}>{children(selected)}</Fragment>
+        )}
       </Card>
     </div>
   )

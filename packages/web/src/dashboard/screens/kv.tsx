@@ -6,9 +6,10 @@ import { lookUp } from '../../views/status.ts'
 import { request, usePoll } from '../api.ts'
 import { Confirm } from './confirm.tsx'
 import { KeyBrowser, pageQuery } from './key-browser.tsx'
+import { KeyEditor, type KeyVersion } from './key-editor.tsx'
 import { api } from './api-path.ts'
 import { Loaded } from './loaded.tsx'
-import { KeyEditor, Value } from './value.tsx'
+import { Value } from './value.tsx'
 
 const BACKENDS = {
   gossip: 'Consul-compatible keys, replicated by gossip. The last write wins.',
@@ -32,37 +33,34 @@ export function Kv() {
 
 function Entry({ name: key, onChange }: { name: string; onChange: () => void }) {
   const poll = usePoll<KvValueResponse>(api('kv', { key }), 3000)
+  const describe = ({ value, flags, modifyIndex, session }: KvValueResponse): KeyVersion => {
+    const cas = modifyIndex ?? undefined
+    const guard =
+      cas === undefined
+        ? 'Without a strong store there is no check-and-set, so this can replace a write that has not reached this agent yet.'
+        : 'This fails if another client has changed the key meanwhile.'
+    return {
+      id: JSON.stringify([value, flags, cas]),
+      values: value ? [value] : [],
+      warning: session === null ? guard : `${guard} A session holds a lock on this key.`,
+      save: (payload) => request(api('kv'), { method: 'PUT', body: { key, payload, flags, cas } }),
+      remove: () => request(api('kv', { key, cas }), { method: 'DELETE' }),
+    }
+  }
   return (
     <Loaded poll={poll}>
-      {({ value, flags, modifyIndex, session }) => {
-        const cas = modifyIndex ?? undefined
-        const guard =
-          cas === undefined
-            ? 'Without a strong store there is no check-and-set, so this replaces any value that was written meanwhile.'
-            : 'This fails if another client has changed the key meanwhile.'
-        const actions = {
-          warning: session === null ? guard : `${guard} A session holds a lock on this key.`,
-          save: (payload: string) => request(api('kv'), { method: 'PUT', body: { key, payload, flags, cas } }),
-          remove: () => request(api('kv', { key, cas }), { method: 'DELETE' }),
-        }
-        return (
-          <KeyEditor
-            name={key}
-            value={value ?? undefined}
-            actions={actions}
-            onChange={() => [onChange, poll.refresh].forEach((action) => action())}
-          >
-            {value && <Value label="Value" value={value} />}
-            <Details
-              items={{
-                Flags: flags,
-                'Modify index': cas,
-                'Locked by session': session === null ? undefined : <span class="mono">{session}</span>,
-              }}
-            />
-          </KeyEditor>
-        )
-      }}
+      {({ value, flags, modifyIndex, session }) => (
+        <KeyEditor scope="kv" name={key} poll={poll} describe={describe} onChange={onChange}>
+          {value && <Value label="Value" value={value} />}
+          <Details
+            items={{
+              Flags: flags,
+              'Modify index': modifyIndex ?? undefined,
+              'Locked by session': session === null ? undefined : <span class="mono">{session}</span>,
+            }}
+          />
+        </KeyEditor>
+      )}
     </Loaded>
   )
 }

@@ -1,3 +1,5 @@
+import { useLayoutEffect, useRef } from 'preact/hooks'
+
 interface LookupProps {
   readonly label: string
   /** The text of the button. */
@@ -8,13 +10,17 @@ interface LookupProps {
 
 /** A form with a single text field. Typed text is kept until the `value` prop changes. */
 export function Lookup({ label, action, value = '', onSubmit }: LookupProps) {
-  const submit = (event: Event & { currentTarget: HTMLFormElement }): void => {
+  const input = useRef<HTMLInputElement>(null)
+  useLayoutEffect(() => {
+    if (input.current !== null) input.current.value = value
+  }, [value])
+  const submit = (event: Event): void => {
     event.preventDefault()
-    onSubmit(event.currentTarget.querySelector('input')?.value ?? '')
+    onSubmit(input.current?.value ?? '')
   }
   return (
     <form class="row" onSubmit={submit}>
-      <input key={value} aria-label={label} placeholder={label} defaultValue={value} spellcheck={false} />
+      <input ref={input} aria-label={label} placeholder={label} spellcheck={false} />
       <button>{action}</button>
     </form>
   )

@@ -56,9 +56,19 @@ export function MemberPage({ name }: { readonly name: string }) {
       actions={<DemoControls name={name} />}
     >
       <Loaded poll={poll} />
-      {why && (
-        <Banner tone={why.member ? toneOf(why.member.status) : 'muted'} title={why.conclusion}>
-          {why.advice} {why.isGuess && 'The cause is a guess, based on the history and on what other members report.'}
+      {why?.member?.status === member?.status ? (
+        why && (
+          <Banner tone={why.member ? toneOf(why.member.status) : 'muted'} title={why.conclusion}>
+            {why.advice} {why.isGuess && 'The cause is a guess, based on the history and on what other members report.'}
+          </Banner>
+        )
+      ) : (
+        // An explanation takes seconds if a member does not answer, and must not contradict the status meanwhile.
+        <Banner
+          tone={member ? toneOf(member.status) : 'muted'}
+          title={`The status of ${name} is ${member?.status ?? 'unknown'}.`}
+        >
+          Asking the other members for the cause…
         </Banner>
       )}
       <div class="columns">

@@ -1,14 +1,24 @@
-import type { KeyPageResponse, KeyRow, StoreLine, StoresResponse, StoreValueResponse } from 'hearsay-agent'
+import type { CodecName } from 'hearsay'
+import type {
+  ClusterStoresResponse,
+  KeyPageResponse,
+  KeyRow,
+  StoreLine,
+  StoresResponse,
+  StoreValueResponse,
+} from 'hearsay-agent'
 import { bytes, count, duration, number, shorten } from '../../views/format.ts'
 import { Badge, Banner, Card, Details, Page, Stat, Stats } from '../../views/parts.tsx'
 import { href, route } from '../../views/route.ts'
 import { type Column, counted, Table } from '../../views/table.tsx'
-import { cluster, request, usePoll } from '../api.ts'
+import { ApiError, cluster, request, usePoll } from '../api.ts'
 import { Confirm } from './confirm.tsx'
 import { KeyBrowser, pageQuery } from './key-browser.tsx'
+import { KeyEditor, type KeyVersion } from './key-editor.tsx'
 import { api } from './api-path.ts'
 import { Loaded } from './loaded.tsx'
-import { KeyEditor, previewText, Value } from './value.tsx'
+import { surveyMs } from './survey.tsx'
+import { knownCodec, previewText, Value } from './value.tsx'
 
 type Divergence = StoreLine['divergent'][number]
 
@@ -66,6 +76,8 @@ function Store({ store, onChange }: { store: StoreLine; onChange: () => void }) 
     name === KV_STORE ? undefined : api('store/keys', { store: name, ...pageQuery() }),
     3000,
   )
+  // The agent passes bytes through, so only the applications that have the store open know its codec.
+  const survey = usePoll<ClusterStoresResponse>(api('cluster-stores', { name }), 5 * surveyMs())
   const refresh = (): void => [onChange, keys.refresh].forEach((action) => action())
   const unit = (total: number, noun: string) => ({ value: number(total), unit: total === 1 ? noun : `${noun}s` })
   return (
@@ -110,48 +122,71 @@ function Store({ store, onChange }: { store: StoreLine; onChange: () => void }) 
           This store holds the keys of the Consul-compatible API. Browse them under <a href={href(['kv'])}>KV</a>.
         </Banner>
       ) : (
-        <KeyBrowser poll={keys}>{(key) => <Entry store={name} name={key} onChange={refresh} />}</KeyBrowser>
+        <KeyBrowser poll={keys}>
+          {(key) => (
+            <Loaded poll={survey}>
+              {(data) => <Entry store={store} name={key} codec={codecOf(data)} onChange={refresh} />}
+            </Loaded>
+          )}
+        </KeyBrowser>
       )}
     </>
   )
 }
 
-function Entry({ store, name: key, onChange }: { store: string; name: string; onChange: () => void }) {
-  const poll = usePoll<StoreValueResponse>(api('store/value', { store, key }), 3000)
+function codecOf({ stores }: ClusterStoresResponse): CodecName | undefined {
+  return knownCodec(stores?.[0]?.codec)
+}
+
+/** @throws {ApiError} If the codec is unknown, and a replica that could name it has not answered. */
+async function readCodec({ name, peers }: StoreLine, known: CodecName | undefined): Promise<CodecName | undefined> {
+  const survey = await request<ClusterStoresResponse>(api('cluster-stores', { name }))
+  const codec = codecOf(survey) ?? known
+  const silent = survey.silent.find((member) => peers.includes(member))
+  if (codec !== undefined || silent === undefined) return codec
+  throw new ApiError(409, '', `Nothing was written, because ${silent} has not said which codec it uses. Try again.`)
+}
+
+function Entry(props: { store: StoreLine; name: string; codec: CodecName | undefined; onChange: () => void }) {
+  const { name: key, codec, onChange } = props
+  const store = props.store.name
+  const poll = usePoll<StoreValueResponse>(api('store/value', { store, key, codec }), 3000)
   const time = (at: number | null) =>
     at === null ? undefined : new Date(at).toLocaleString('en-GB', { dateStyle: 'medium', timeStyle: 'medium' })
+  const describe = ({ values, valueCount, writtenAt, ttlMs }: StoreValueResponse): KeyVersion => ({
+    id: JSON.stringify([values, writtenAt]),
+    values,
+    warning: [
+      'The change reaches all replicas. A store has no check-and-set, so it can replace a write that has not reached this agent yet.',
+      ...(valueCount > 1 ? [`It replaces all ${valueCount} concurrent values.`] : []),
+    ].join(' '),
+    save: (payload, format) =>
+      request(api('store'), { method: 'PUT', body: { store, key, payload, codec: format, ttlMs: ttlMs ?? undefined } }),
+    remove: () => request(api('store', { store, key }), { method: 'DELETE' }),
+  })
   return (
     <Loaded poll={poll}>
-      {({ values, valueCount, writtenAt, expiresAt, writer }) => {
-        const effects = [
-          'The change reaches all replicas. A store has no check-and-set, so it replaces any value that was written meanwhile.',
-          valueCount > 1 && `It replaces all ${valueCount} concurrent values.`,
-          expiresAt !== null && 'A new value does not expire.',
-        ]
-        const actions = {
-          warning: effects.filter(Boolean).join(' '),
-          save: (payload: string) => request(api('store'), { method: 'PUT', body: { store, key, payload } }),
-          remove: () => request(api('store', { store, key }), { method: 'DELETE' }),
-        }
-        return (
-          <KeyEditor
-            name={key}
-            value={values[0]}
-            actions={actions}
-            onChange={() => [onChange, poll.refresh].forEach((action) => action())}
-          >
-            {valueCount > 1 && (
-              <Banner tone="warn">
-                This key has {count(valueCount, 'concurrent value')}. The next write replaces them all.
-              </Banner>
-            )}
-            {values.map((value, i) => (
-              <Value label={i === 0 ? 'Value' : `Concurrent value ${i}`} value={value} />
-            ))}
-            <Details items={{ Written: time(writtenAt), Expires: time(expiresAt), Writer: writer ?? undefined }} />
-          </KeyEditor>
-        )
-      }}
+      {({ values, valueCount, writtenAt, expiresAt, writer }) => (
+        <KeyEditor
+          scope={`store ${store}`}
+          name={key}
+          poll={poll}
+          describe={describe}
+          codec={codec}
+          readCodec={(known) => readCodec(props.store, known)}
+          onChange={onChange}
+        >
+          {valueCount > 1 && (
+            <Banner tone="warn">
+              This key has {count(valueCount, 'concurrent value')}. The next write replaces them all.
+            </Banner>
+          )}
+          {values.map((value, i) => (
+            <Value label={i === 0 ? 'Value' : `Concurrent value ${i}`} value={value} />
+          ))}
+          <Details items={{ Written: time(writtenAt), Expires: time(expiresAt), Writer: writer ?? undefined }} />
+        </KeyEditor>
+      )}
     </Loaded>
   )
 }

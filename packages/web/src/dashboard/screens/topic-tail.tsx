@@ -1,9 +1,12 @@
+import { effect } from '@preact/signals'
 import type { ErrorResponse, TailLine } from 'hearsay-agent'
-import { useEffect, useState } from 'preact/hooks'
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { bytes, count, timeOfDay } from '../../views/format.ts'
 import { Banner, Card, Empty, Timeline, type TimelineEntry } from '../../views/parts.tsx'
+import { useHistoryState } from '../../views/history-state.ts'
 import { href } from '../../views/route.ts'
 import { ByteBudget, repeat } from '../polling.ts'
+import { isReadOnly } from '../request.ts'
 import { token } from '../token.ts'
 import { api } from './api-path.ts'
 import { previewText } from './value.tsx'
@@ -18,11 +21,28 @@ const RETRY_MS = 1000
  * them.
  */
 const MAX_TAILS = 3
+const MAX_REMEMBERED = 20
+
+/** The entries of the latest tails that the user has left, by topic. */
+const remembered = new Map<string, readonly TimelineEntry[]>()
+effect(() => {
+  if (token.value === '') remembered.clear()
+})
 
 /** Shows a sample of a topic's messages when the user asks for it. */
 export function TopicTail({ topic }: { readonly topic: string }) {
-  const [isOn, setOn] = useState(false)
-  const [entries, setEntries] = useState<readonly TimelineEntry[]>([])
+  const [wasStarted, setOn] = useHistoryState('tail', false)
+  const isOn = wasStarted && !isReadOnly.value
+  const [entries, setEntries] = useState(remembered.get(topic) ?? [])
+  const onLeave = useRef(() => {})
+  onLeave.current = () => {
+    const time = timeOfDay(Date.now())
+    const pause = isOn ? [{ time, tone: 'muted' as const, text: 'Paused while another screen was open' }] : []
+    remembered.delete(topic)
+    if (entries.length > 0 && token.peek() !== '') remembered.set(topic, [...pause, ...entries])
+    if (remembered.size > MAX_REMEMBERED) remembered.delete(remembered.keys().next().value ?? '')
+  }
+  useLayoutEffect(() => () => onLeave.current(), [])
   const [problem, setProblem] = useState('')
   useEffect(() => {
     setProblem('')

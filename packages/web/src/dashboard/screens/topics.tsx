@@ -1,3 +1,4 @@
+import type { CodecName } from 'hearsay'
 import type { PublishResponse, TopicsResponse, TopicSummary } from 'hearsay-agent'
 import { useState } from 'preact/hooks'
 import { Chart } from '../../views/chart.tsx'
@@ -5,13 +6,15 @@ import { count, number, rate } from '../../views/format.ts'
 import { Badge, Banner, Card, Field, Page, Stat, Stats } from '../../views/parts.tsx'
 import { href, navigate, route } from '../../views/route.ts'
 import { type Column, counted, Table } from '../../views/table.tsx'
-import { type ApiError, cluster, request, usePoll } from '../api.ts'
+import { ApiError, cluster, request, usePoll } from '../api.ts'
 import { api } from './api-path.ts'
 import { Loaded, Problem } from './loaded.tsx'
 import { Silent, surveyMs } from './survey.tsx'
 import { Lookup } from './lookup.tsx'
 import { TopicTail } from './topic-tail.tsx'
 import { useRates } from './use-rates.ts'
+import { codecHint, knownCodec } from './value.tsx'
+import { useDraft } from '../drafts.ts'
 import { WriteButton } from '../write-button.tsx'
 
 /** Shows the list of topics, or a single topic if the route names one. */
@@ -155,19 +158,34 @@ function Topic({ name }: { readonly name: string }) {
       </Loaded>
       <div class="columns">
         <TopicTail topic={name} />
-        <Publish topic={name} />
+        <Publish topic={name} survey={poll.data} />
       </div>
     </Page>
   )
 }
 
-function Publish({ topic }: { readonly topic: string }) {
-  const [payload, setPayload] = useState('')
+/** Returns the codecs with which the members decode a topic. */
+function codecsOf(survey: TopicsResponse | undefined): CodecName[] {
+  return [...new Set(survey?.members?.flatMap(({ codec }) => knownCodec(codec) ?? []))]
+}
+
+function Publish({ topic, survey }: { readonly topic: string; readonly survey: TopicsResponse | undefined }) {
+  const [draft, setDraft] = useDraft('topic', topic)
+  const { text: payload = '', original = '' } = draft ?? {}
   const [state, setState] = useState<{ isBusy?: boolean; sent?: PublishResponse; error?: ApiError }>({})
+  const [polledCodec] = codecsOf(survey)
+  const send = async (): Promise<PublishResponse> => {
+    const [codec = polledCodec, other] = codecsOf(await request<TopicsResponse>(api('topics', { name: topic })))
+    if (other !== undefined)
+      throw new ApiError(409, '', `No message suits all members, because they use the codecs ${codec} and ${other}.`)
+    const sent = await request<PublishResponse>(api('publish'), { body: { topic, payload, codec } })
+    setDraft((typed) => typed && { ...typed, original: payload })
+    return sent
+  }
   const publish = (event: Event): void => {
     event.preventDefault()
     setState({ isBusy: true })
-    request<PublishResponse>(api('publish'), { body: { topic, payload } }).then(
+    send().then(
       (sent) => setState({ sent }),
       (error: ApiError) => setState({ error }),
     )
@@ -176,11 +194,15 @@ function Publish({ topic }: { readonly topic: string }) {
   return (
     <Card title="Publish" description="Every subscriber receives this message, as if an application had sent it.">
       <form class="stack" onSubmit={publish}>
-        <Field label="Payload">
-          <textarea rows={4} value={payload} onInput={({ currentTarget }) => setPayload(currentTarget.value)} />
+        <Field label="Payload" hint={codecHint(polledCodec)}>
+          <textarea
+            rows={4}
+            value={payload}
+            onInput={({ currentTarget }) => setDraft({ text: currentTarget.value, original })}
+          />
         </Field>
         <div class="row">
-          <WriteButton class="primary" disabled={state.isBusy === true}>
+          <WriteButton class="primary" isBusy={state.isBusy === true}>
             Publish
           </WriteButton>
         </div>
