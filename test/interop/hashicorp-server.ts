@@ -52,14 +52,23 @@ export class HashicorpServer implements AsyncDisposable {
   /** The lines in which the server's gossip layers reported input that they could not decode. */
   readonly decodeErrors: string[] = []
 
-  /** @param configFlag - The flag that names the configuration file. */
-  constructor(program: string, configFlag: string, config: object, httpPort: number) {
+  /**
+   * @param configFlag - The flag that names the configuration file.
+   * @param args - Further arguments.
+   */
+  constructor(program: string, configFlag: string, config: object, httpPort: number, args: readonly string[] = []) {
     const file = join(this.#folder, 'config.json')
     writeFileSync(file, JSON.stringify({ ...config, data_dir: join(this.#folder, 'data'), disable_update_check: true }))
     this.#httpPort = httpPort
-    this.#process = new TestProcess(program, ['agent', configFlag, file], { CHECKPOINT_DISABLE: '1' }, (line) => {
-      if (/(?:serf|memberlist).*(?:decod|decrypt|unknown type|not supported)/i.test(line)) this.decodeErrors.push(line)
-    })
+    this.#process = new TestProcess(
+      program,
+      ['agent', configFlag, file, ...args],
+      { CHECKPOINT_DISABLE: '1' },
+      (line) => {
+        if (/(?:serf|memberlist).*(?:decod|decrypt|unknown type|not supported)/i.test(line))
+          this.decodeErrors.push(line)
+      },
+    )
   }
 
   /** Waits until the server has elected itself. */

@@ -15,7 +15,7 @@ export class DiffPair implements AsyncDisposable {
   readonly #consul: Endpoint
   readonly #hearsay: Endpoint
 
-  private constructor(program: string, ports: readonly number[]) {
+  private constructor(program: string, ports: readonly number[], directory: string | undefined) {
     const [http = 0, dns = 0, server = 0, lan = 0, wan = 0, port = 0, httpPort = 0, dnsPort = 0] = ports
     const config = {
       node_name: 'n1',
@@ -26,16 +26,23 @@ export class DiffPair implements AsyncDisposable {
       ports: { http, dns, server, serf_lan: lan, serf_wan: wan },
       performance: { raft_multiplier: 1 },
     }
-    this.#server = new HashicorpServer(program, '-config-file', config, http)
+    this.#server = new HashicorpServer(
+      program,
+      '-config-file',
+      config,
+      http,
+      directory ? ['-config-dir', directory] : [],
+    )
     const args = ['--insecure-http', '--dns', `127.0.0.1:${dnsPort}`, '--strong-store', 'embedded:n1']
-    args.push('--check-update-interval-ms', '0')
+    args.push('--check-update-interval-ms', '0', ...(directory ? ['--config', directory] : []))
     this.#agent = new HearsayAgent({ name: 'n1', port, httpPort, args })
     this.#consul = new Endpoint(http, dns)
     this.#hearsay = new Endpoint(httpPort, dnsPort)
   }
 
-  static async start(program: string): Promise<DiffPair> {
-    const pair = new DiffPair(program, await freePorts(8))
+  /** @param directory - A configuration directory for both. */
+  static async start(program: string, directory?: string): Promise<DiffPair> {
+    const pair = new DiffPair(program, await freePorts(8), directory)
     try {
       await Promise.all([pair.#server.ready(), pair.#agent.start()])
       const hasNode = async (): Promise<boolean> =>

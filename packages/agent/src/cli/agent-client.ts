@@ -124,12 +124,20 @@ export class AgentClient {
   readonly address: string
   readonly #timeoutMs: number
   readonly #access: ClientAccess
+  readonly #scope: Query
 
   /**
    * @param address - The agent's `host:port`, or `https://host:port`.
    * @param timeoutMs - The timeout for non-streaming requests that are made without a signal.
+   * @param scope - Parameters for every request to the Consul-compatible API, such as `dc`.
    */
-  constructor(address: string, timeoutMs: number = REQUEST_TIMEOUT_MS, access: ClientAccess = accessFromEnvironment()) {
+  constructor(
+    address: string,
+    timeoutMs: number = REQUEST_TIMEOUT_MS,
+    access: ClientAccess = accessFromEnvironment(),
+    scope: Query = {},
+  ) {
+    this.#scope = scope
     this.address = address
     this.#timeoutMs = timeoutMs
     this.#access = access
@@ -408,7 +416,7 @@ export class AgentClient {
   consul(path: string, options: ConsulRequestOptions = {}): Promise<ConsulReply> {
     const { method = 'GET', query = {}, body, accept = [], waitMs = 0, signal } = options
     const exchange = async (deadline: AbortSignal): Promise<ConsulReply> => {
-      const response = await this.#connect(method, withQuery(path, query), body, deadline)
+      const response = await this.#connect(method, withQuery(withQuery(path, query), this.#scope), body, deadline)
       const bytes = await buffer(response).catch((error: unknown) => {
         throw deadline.aborted ? deadline.reason : this.#connectionLost(error)
       })
@@ -500,7 +508,9 @@ function withQuery(path: string, query: Query): string {
   const defined = Object.entries(query).flatMap(([name, values = []]) =>
     [values].flat().map((value): [string, string] => [name, value]),
   )
-  return defined.length === 0 ? path : `${path}?${new URLSearchParams(defined).toString()}`
+  return defined.length === 0
+    ? path
+    : `${path}${path.includes('?') ? '&' : '?'}${new URLSearchParams(defined).toString()}`
 }
 
 async function readText(response: IncomingMessage): Promise<string> {

@@ -5,6 +5,7 @@ import { AgentClient } from './agent-client.ts'
 import { accessFromEnvironment } from './agent-connection.ts'
 import { booleanVariable } from './boolean-variable.ts'
 import { type ClientTls, TLS_OPTIONS } from './client-tls.ts'
+import type { ConsulOptions } from './consul-options.ts'
 import { Output, outputMode } from './output/output.ts'
 
 /** The agent client and output writer of a command. */
@@ -14,7 +15,7 @@ export interface CommandContext {
 }
 
 /** The options that {@link addClientOptions} adds. */
-export interface ClientOptions extends ClientTls {
+export interface ClientOptions extends ClientTls, ConsulOptions {
   readonly http?: string
   readonly json?: boolean
   /** The agent in this process, if the command has joined the cluster itself. */
@@ -35,7 +36,8 @@ export function addClientOptions(command: Command): Command {
 }
 
 /** Creates the client and output writer from a command's options. */
-export function createContext({ http, json = false, visitor, ...tls }: ClientOptions): CommandContext {
+export function createContext(options: ClientOptions): CommandContext {
+  const { http, json = false, visitor, token, tokenFile, datacenter, stale, namespace, partition, ...tls } = options
   const output = new Output(outputMode(json))
   if (visitor?.httpAddress !== undefined)
     return { client: new AgentClient(visitor.httpAddress, undefined, { token: visitor.token, verify: true }), output }
@@ -44,6 +46,7 @@ export function createContext({ http, json = false, visitor, ...tls }: ClientOpt
   const configured = own || CONSUL_HTTP_ADDR || DEFAULT_HTTP_ADDRESS
   const scheme = !own && booleanVariable('CONSUL_HTTP_SSL') && !configured.includes('://') ? 'https://' : ''
   const address = scheme + configured.replace(/^http:\/\//, '').replace(/(?<!\/)\/+$/, '')
-  const client = new AgentClient(address, undefined, { ...accessFromEnvironment(), tls })
-  return { client, output }
+  const access = { ...accessFromEnvironment(), ...((token || tokenFile) && { token, tokenFile }), tls }
+  const scope = { dc: datacenter || undefined, stale: stale ? '' : undefined, ns: namespace, partition }
+  return { client: new AgentClient(address, undefined, access, scope), output }
 }

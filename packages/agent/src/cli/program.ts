@@ -80,11 +80,21 @@ const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, CommandLoa
   },
 }
 
+/** The commands that replace one of Consul's or Serf's. */
+const GO_FLAG_COMMANDS = ['service', 'watch', 'kv', 'lock', 'event', 'remove']
 const LAB_COMMANDS = ['sim', 'plan', 'sweep', 'experiment', 'claims', 'maelstrom']
 
 /** Runs the `hearsay` CLI and sets `process.exitCode`. */
 export async function main(args: readonly string[]): Promise<void> {
-  await runCommandLine(await createProgram(args), args, endVisit)
+  // Consul's name for these two is `services register` and `services deregister`.
+  const line = args[0] === 'services' && /^(?:de)?register$/.test(args[1] ?? '') ? args.with(0, 'service') : args
+  const program = await createProgram(line)
+  const takesGoFlags = GO_FLAG_COMMANDS.includes(line[0] ?? '')
+  await runCommandLine(
+    program,
+    takesGoFlags ? (await import('./go-flags.ts')).fromGoFlags(program, line) : line,
+    endVisit,
+  )
 }
 
 /**

@@ -1,5 +1,5 @@
 import { HearsayError, PROFILES } from 'hearsay'
-import { errorMessage, withSecretOptions } from 'hearsay-common'
+import { errorMessage, splitList, withSecretOptions } from 'hearsay-common'
 import { splitCommand } from 'hearsay-common/node'
 import {
   coerceSettings,
@@ -36,10 +36,10 @@ const ETCD_SETTINGS = { prefix: '', user: '', passwordFile: '', ca: '', cert: ''
 
 /** Reads a password file, and returns a function that rereads it. */
 function passwordReader(file: string): () => string {
-  let text = readConfiguredFile(file)
+  let text = readConfiguredFile(file, 'secret')
   return () => {
     try {
-      text = readConfiguredFile(file)
+      text = readConfiguredFile(file, 'secret')
     } catch {
       // The previous password may still be valid. A reload reports the unreadable file.
     }
@@ -58,7 +58,7 @@ function readStrongStore(settings: SettingsMap): StrongStoreOptions | undefined 
     throw new ConfigError(etcd.origin, 'etcd settings need --strong-store etcd:URL,URL')
   if (kind !== 'etcd') return kind === undefined ? undefined : { embedded: target }
   const { prefix, user, passwordFile, ...tls } = (coerceSettings(etcd, ETCD_SETTINGS) ?? {}) as Record<string, string>
-  const options = { endpoints: target.split(','), prefix, user, tls: Object.keys(tls).length > 0 ? tls : undefined }
+  const options = { endpoints: splitList(target), prefix, user, tls: Object.keys(tls).length > 0 ? tls : undefined }
   try {
     return { etcd: { ...options, password: passwordFile && passwordReader(passwordFile) } }
   } catch (error) {

@@ -62,6 +62,7 @@ export class LiveConfig {
       if (before.has('acl')) error.message += '; nothing was applied, so removed tokens are still valid'
       throw error
     })
+    for (const warning of loaded.warnings) logger.warn({}, warning)
     const settings = withValidDefinitions(withValidAcl(loaded.settings, before, errors), before, errors)
     const changed = changedKeys(before, settings)
     const attempt = async (

@@ -199,7 +199,7 @@ describe('a configuration', () => {
 
   it('rejects a file larger than 1 MiB', async () => {
     expect(await loadError({ file: writeConfig(`name: ${'x'.repeat(1 << 20)}`, 'large.yaml') })).toBe(
-      'large.yaml: is 1048582 bytes long, but the limit is 1048576',
+      'large.yaml: exceeds the size limit of 1 MiB',
     )
   })
 
@@ -212,7 +212,7 @@ describe('a configuration', () => {
     expect(await loadError({ file: writeConfig('name: a\nbnd: x\n') })).toMatch(
       /^hearsay\.yaml:2: unknown key "bnd"; did you mean "bind"\?/,
     )
-    expect(await loadError({ file: writeConfig('node_name: a') })).toMatch(/is a setting of Consul/)
+    expect(await loadError({ file: writeConfig('bind_addr: a') })).toMatch(/is a setting of Consul/)
     expect(await loadError({ file: writeConfig('swim: {probeTimeout: 1}') })).toMatch(
       /^hearsay\.yaml:1: unknown setting "probeTimeout"; did you mean "probeTimeoutMs"\?/,
     )
@@ -223,12 +223,12 @@ describe('a configuration', () => {
       'hearsay.yaml:2: join must be a string or a list of strings',
     )
     expect(await loadError({ file: writeConfig('insecureGossip: perhaps') })).toBe(
-      'hearsay.yaml:1: insecureGossip must be true or false',
+      'hearsay.yaml:1: insecureGossip: "perhaps" must be true or false',
     )
     expect(await loadError({ file: writeConfig('- a') })).toMatch(/^hearsay\.yaml:1: must be a map/)
     expect(await loadError({ file: writeConfig('a: [') })).toMatch(/^hearsay\.yaml:1: /)
     expect(await loadError({ file: writeConfig('name: a\nname: b') })).toMatch(
-      /^hearsay\.yaml:2: Map keys must be unique/,
+      /^hearsay\.yaml:2: the key "name" is repeated/,
     )
     expect(await loadError({ file: join(folder, 'missing.yaml') })).toMatch(/^missing\.yaml: cannot be read: ENOENT/)
     expect(await loadError({ flags: { profile: ['lam'] } })).toMatch(/^--profile: .*did you mean "lan"/)

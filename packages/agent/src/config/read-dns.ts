@@ -1,4 +1,4 @@
-import { ConfigError, type SettingsMap, settingValue } from 'hearsay-common/settings'
+import { ConfigError, parseOff, type SettingsMap, settingValue } from 'hearsay-common/settings'
 import { DEFAULT_DNS_ADDRESS, DEFAULT_HTTP_ADDRESS } from '../default-address.ts'
 import type { DnsOptions } from '../dns/dns-options.ts'
 import { parseDuration } from 'hearsay-common'
@@ -18,7 +18,7 @@ export function readDns(settings: SettingsMap): DnsOptions {
   const ttls = Object.entries(settingValue<Record<string, string>>(settings, 'dnsServiceTtl') ?? {})
   const rateLimit = settingValue<string>(settings, 'dnsRateLimit')
   return {
-    address: address === 'off' ? false : address,
+    address: parseOff(address),
     domain: settingValue(settings, 'dnsDomain'),
     serviceTtlSeconds: Object.fromEntries(ttls.map(([name, text]) => [name, seconds('dnsServiceTtl', text) as number])),
     nodeTtlSeconds: seconds('dnsNodeTtl'),

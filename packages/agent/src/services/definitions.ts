@@ -1,7 +1,7 @@
 import { validateHeaderName, validateHeaderValue } from 'node:http'
 import { isIP } from 'node:net'
 import { HearsayError } from 'hearsay'
-import { errorMessage, utf8Length } from 'hearsay-common'
+import { errorMessage, parseBoolean, utf8Length } from 'hearsay-common'
 import * as v from 'valibot'
 import { validate } from '../http/validate.ts'
 import type { CheckDefinition, LocalService, ServiceDefinition, ServiceOptions } from './api.ts'
@@ -124,7 +124,7 @@ export function toService(definition: ServiceDefinition): { service: LocalServic
   const family = isIP(address)
   const own = family === 0 ? {} : { [`lan_ipv${family}`]: { address, port }, [`wan_ipv${family}`]: { address, port } }
   const taggedAddresses = { ...own, ...rest.taggedAddresses }
-  const replicate = rest.replicate === true || meta['hearsay-replicate'] === 'true'
+  const replicate = rest.replicate === true || parseBoolean(meta['hearsay-replicate'] ?? '') === true
   return {
     service: { name, id, address, port, tags, meta, weights, taggedAddresses, enableTagOverride, replicate },
     checks: checks.map((check, index) => {

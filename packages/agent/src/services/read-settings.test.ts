@@ -42,7 +42,6 @@ describe('service definitions in files', () => {
     ['a.yaml', 'check: { name: a, args: [id], interval: 1s }', /set scriptChecks/],
     ['a.yaml', 'services: [web]', /must be an object/],
     ['a.yaml', 'nodeMeta: { "a b": c }', /invalid characters/],
-    ['a.hcl', 'service { name = "a" }', /HCL is not supported/],
   ])('are refused: %s with %j', async (name, text, message) => {
     await expect(load({ [name]: text })).rejects.toThrow(message)
   })

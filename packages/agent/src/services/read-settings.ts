@@ -24,6 +24,19 @@ export function readDefinitions(settings: SettingsMap): Pick<ServiceOptions, 'se
   return { services: read('services', readService, toService), checks: read('checks', readCheck, toCheck) }
 }
 
+/** Returns a warning for each field of a service or check that has no effect. */
+export function definitionWarnings(settings: SettingsMap): string[] {
+  const warnings: string[] = []
+  for (const [key, read] of Object.entries({ services: readService, checks: readCheck }))
+    for (const { json, origin } of (settings.get(key)?.value ?? []) as readonly Entry['document'][])
+      try {
+        read(JSON.parse(json), 'file', (message) => warnings.push(`${origin}: ${message}`))
+      } catch {
+        // `readDefinitions()` reports this. A reload must still apply the other definitions.
+      }
+  return warnings
+}
+
 /** A service or a check in the configuration. */
 interface Entry {
   readonly key: string

@@ -6,8 +6,7 @@
  * - `map`: `key=value` pairs.
  * - `sections`: a list of names. In a configuration file, each name may have its own settings.
  * - `entries`: a list of strings. In a configuration file, an item may be a map of settings instead.
- * - `documents`: JSON objects. In a configuration directory, the objects from all files are combined. The key may also
- *   be written in the singular.
+ * - `documents`: JSON objects. The key may also be written in the singular.
  * - `switch`: a boolean.
  */
 export type SettingKind = 'text' | 'list' | 'map' | 'sections' | 'entries' | 'documents' | 'switch'

@@ -1,16 +1,22 @@
-import { readFile } from 'node:fs/promises'
+import { existsSync } from 'node:fs'
 import { Command, Option } from 'commander'
-import { didYouMean, errorMessage } from 'hearsay-common'
+import { didYouMean, errorMessage, escapeForTerminal } from 'hearsay-common'
+import { CONFIG_FILE_NAME } from '../../config/file-name.ts'
 import type { ConsulRequestOptions } from '../agent-client.ts'
 import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
+import { addConsulOptions } from '../consul-options.ts'
 import { CliError, EXIT } from '../exit-codes.ts'
 import { examples } from '../help.ts'
 import { countUpTo, durationHelp, timerMs, timerSeconds } from '../numbers.ts'
 import { collect, tagPairs } from '../repeatable-options.ts'
+import type { Registration } from './service-files.ts'
 
 interface RegisterOptions extends ClientOptions {
   readonly file?: string
+  readonly name?: string
   readonly id?: string
+  readonly kind?: string
+  readonly taggedAddress?: readonly string[]
   readonly address?: string
   readonly port?: number
   readonly tag?: readonly string[]
@@ -22,17 +28,21 @@ interface RegisterOptions extends ClientOptions {
 }
 
 const DEFAULT_INTERVAL_SECONDS = 10
+const REPLACE = { 'replace-existing-checks': 'true' }
 
 /** `hearsay service register`. */
 export function registerCommand(): Command {
   const command = new Command('register')
     .description('register a service instance with this agent, or replace it and its checks')
-    .argument('[NAME]', 'the service')
+    .argument('[NAME|FILE...]', 'the service, or YAML, JSON or HCL files that define services and checks')
+    .option('--name <NAME>', 'the service, instead of the argument')
     .option('--id <ID>', 'an id that is unique on this agent (default: NAME)')
     .option('--address <HOST>', "the instance's address (default: the agent's)")
     .option('--port <PORT>', "the instance's port", countUpTo(65_535))
     .option('--tag <TAG>', 'a tag; repeatable', collect)
     .option('--meta <KEY=VALUE>', 'metadata; repeatable', collect)
+    .option('--tagged-address <NAME=HOST:PORT>', 'another address, such as wan=203.0.113.7:80; repeatable', collect)
+    .addOption(new Option('--kind <KIND>').hideHelp()) // for the agent to refuse by name
     .option('--check-http <URL>', 'add a check that passes on a 2xx response')
     .option('--check-tcp <HOST:PORT>', 'add a check that passes if a connection is accepted')
     .option('--check-ttl <DURATION>', durationHelp('add a check that fails unless updated this often'), timerSeconds)
@@ -41,28 +51,62 @@ export function registerCommand(): Command {
       durationHelp('time between HTTP or TCP checks, by default 10s'),
       timerSeconds,
     )
-  const file = new Option('--file <PATH>', 'read the JSON body of /v1/agent/service/register instead')
-  command.addOption(file.conflicts(command.options.map((option) => option.attributeName())))
-  return examples(addClientOptions(command).action(register), [
+  const file = new Option('--file <PATH>', 'a file or directory with any name; "-" reads JSON from standard input')
+  const fields = command.options.map((option) => option.attributeName())
+  command.addOption(file.conflicts(fields)).action((args: string[], options: RegisterOptions) => {
+    const files = options.file === undefined ? args : [...args, options.file]
+    if (files.length === 0 || !args.every(isFile)) return registerFromFlags(args, options)
+    if (fields.some((field) => field in options))
+      throw new CliError(EXIT.usage, 'pass either files or flags; for a service that is named like a file, use --name')
+    return changeFromFiles(files, options, 'register')
+  })
+  return examples(addConsulOptions(addClientOptions(command)), [
     'hearsay service register web --port 8080 --check-http http://127.0.0.1:8080/health',
-    'hearsay service register --file web.json',
+    'hearsay service register web.hcl db.json',
   ])
 }
 
-async function register(name: string | undefined, options: RegisterOptions): Promise<void> {
-  const { file } = options
-  if ((name === undefined) === (file === undefined)) throw new CliError(EXIT.usage, 'pass either NAME or --file')
-  const body =
-    file === undefined
-      ? toDefinition(name, options)
-      : await readFile(file).catch((cause: unknown) => {
-          throw new CliError(EXIT.usage, `--file cannot be read: ${errorMessage(cause)}`, { cause })
-        })
-  const request = { body, query: { 'replace-existing-checks': 'true' } }
-  await change(options, 'service/register', request, `registered ${options.id ?? name ?? `the service in ${file}`}`)
+/** Tells a file from the name or id of a service. */
+function isFile(argument: string): boolean {
+  return (
+    argument === '-' || CONFIG_FILE_NAME.test(argument) || (/^\.{0,2}\/|\/$/.test(argument) && existsSync(argument))
+  )
 }
 
-function toDefinition(name: string | undefined, options: RegisterOptions): object {
+function registerFromFlags(args: readonly string[], options: RegisterOptions): Promise<void> {
+  const [name, other] = [...args, ...[options.name, options.file].filter((each) => each !== undefined)]
+  if (name === undefined || other !== undefined) throw new CliError(EXIT.usage, 'pass either NAME or --file')
+  const request = { body: toDefinition(name, options), query: REPLACE }
+  return change(options, 'service/register', request, `registered ${options.id ?? name}`)
+}
+
+/** Validates all files, and then registers or deregisters their definitions one by one. */
+async function changeFromFiles(
+  files: readonly string[],
+  options: ClientOptions,
+  verb: 'register' | 'deregister',
+): Promise<void> {
+  const all = await (await import('./service-files.ts')).readRegistrations(files)
+  const { client, output } = createContext(options)
+  const send = ({ kind, id, body }: Registration): Promise<unknown> =>
+    verb === 'register'
+      ? client.consul(`/v1/agent/${kind}/register`, { method: 'PUT', body, query: REPLACE })
+      : client.consul(`/v1/agent/${kind}/deregister/${encodeURIComponent(id)}`, { method: 'PUT', accept: [404] })
+  // A check is registered after its service, and removed before it.
+  for (const [done, each] of (verb === 'register' ? all : all.toReversed()).entries()) {
+    const label = escapeForTerminal(each.kind === 'check' ? `the check ${each.id}` : each.id)
+    await send(each).catch((cause: unknown) => {
+      const exitCode = done === 0 && cause instanceof CliError ? cause.exitCode : EXIT.partial
+      throw new CliError(exitCode, `${verb}ed ${done} of ${all.length}, then ${label}: ${errorMessage(cause)}`, {
+        cause,
+      })
+    })
+    if (output.mode !== 'json') output.line(`${verb}ed ${label}`)
+  }
+  if (output.mode === 'json') output.json({ schema: 1, ok: true })
+}
+
+function toDefinition(name: string, options: RegisterOptions): object {
   const { id, address, port, tag, meta = [], checkHttp, checkTcp, checkTtl, checkInterval } = options
   if (checkInterval !== undefined && (checkHttp ?? checkTcp) === undefined)
     throw new CliError(EXIT.usage, '--check-interval needs --check-http or --check-tcp')
@@ -73,19 +117,45 @@ function toDefinition(name: string | undefined, options: RegisterOptions): objec
     ...(checkTtl === undefined ? [] : [{ TTL: `${timerMs(checkTtl)}ms` }]),
   ]
   const Meta = Object.fromEntries(tagPairs(meta, '--meta'))
-  return { Name: name, ID: id, Address: address, Port: port, Tags: tag, Meta, Checks }
+  const TaggedAddresses = Object.fromEntries(
+    tagPairs(options.taggedAddress ?? [], '--tagged-address').map(toTaggedAddress),
+  )
+  return {
+    Name: name,
+    ID: id,
+    Address: address,
+    Port: port,
+    Tags: tag,
+    Meta,
+    Checks,
+    Kind: options.kind,
+    TaggedAddresses,
+  }
+}
+
+function toTaggedAddress([name, text]: [string, string]): [string, object] {
+  const [, ipv6, host, port = 0] = /^(?:\[(.+)\]|([^:]*))(?::(\d+))?$/.exec(text) ?? []
+  return [name, { Address: ipv6 ?? host ?? text, Port: Number(port) }]
 }
 
 /** `hearsay service deregister`. */
 export function deregisterCommand(): Command {
   const command = new Command('deregister')
     .description('remove a service instance and its checks from this agent')
-    .argument('<ID>', 'the id of the instance')
-    .action(async (id: string, options: ClientOptions) => {
+    .argument('[ID|FILE...]', 'the id of the instance, or the files that define services and checks')
+    .option('--id <ID>', 'the id, instead of the argument')
+    .action(async (args: string[], options: ClientOptions & { id?: string }) => {
+      const [id, other] = options.id === undefined ? args : [...args, options.id]
+      if (id !== undefined && options.id === undefined && args.every(isFile))
+        return changeFromFiles(args, options, 'deregister')
+      if (id === undefined || other !== undefined) throw new CliError(EXIT.usage, 'pass either one ID or files')
       await requireInstance(options, id) // as in Consul, deregistering an unknown id succeeds, which would hide a typo
       await change(options, `service/deregister/${encodeURIComponent(id)}`, {}, `deregistered ${id}`)
     })
-  return examples(addClientOptions(command), ['hearsay service deregister web-1'])
+  return examples(addConsulOptions(addClientOptions(command)), [
+    'hearsay service deregister web-1',
+    'hearsay service deregister web.hcl',
+  ])
 }
 
 /** `hearsay service maint`. */

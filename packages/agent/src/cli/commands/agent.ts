@@ -7,7 +7,7 @@ import { type CollectedFlags, settingOptions } from './agent-flags.ts'
 export function agentCommand(): Command {
   const command = new Command('agent')
     .description('run an agent: a cluster member with an HTTP API')
-    .option('--config <FILE>', 'YAML or JSON configuration file, or a directory of such files [HEARSAY_CONFIG]')
+    .option('--config <FILE>', 'YAML, JSON or HCL configuration file, or a directory of such files [HEARSAY_CONFIG]')
   for (const option of settingOptions()) command.addOption(option)
   command.addOption(new Option('--demo-workload', 'used by "hearsay up"').hideHelp())
   command.action(async ({ config, ...flags }: { config?: string } & CollectedFlags) => {

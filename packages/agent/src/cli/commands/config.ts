@@ -16,7 +16,7 @@ export function configCommand(): Command {
 function printCommand(): Command {
   const command = new Command('print')
     .description('validate and print the settings that "hearsay agent" would use, with secrets hidden')
-    .option('--config <FILE>', 'YAML or JSON configuration file, or a directory of such files [HEARSAY_CONFIG]')
+    .option('--config <FILE>', 'YAML, JSON or HCL configuration file, or a directory of such files [HEARSAY_CONFIG]')
     .option('--origins', 'show the file, variable or flag that each setting comes from')
     .option('--json', 'print JSON')
   for (const option of settingOptions()) command.addOption(option)

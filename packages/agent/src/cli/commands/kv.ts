@@ -1,4 +1,5 @@
 import { Command } from 'commander'
+import { addConsulOptions } from '../consul-options.ts'
 import { examples } from '../help.ts'
 import { readCommands } from '../kv/read.ts'
 import { transferCommands } from '../kv/transfer.ts'
@@ -8,6 +9,7 @@ import { writeCommands } from '../kv/write.ts'
 export function kvCommand(): Command {
   const command = new Command('kv').description('read and write the Consul-compatible key-value store')
   const { get, put, del, ls, watch, cas } = { ...readCommands(), ...writeCommands() }
-  for (const subcommand of [get, put, del, ls, watch, cas, ...transferCommands()]) command.addCommand(subcommand)
+  for (const subcommand of [get, put, del, ls, watch, cas, ...transferCommands()])
+    command.addCommand(addConsulOptions(subcommand))
   return examples(command, ['hearsay kv put app/color blue', 'hearsay kv get app/color', 'hearsay kv watch app/'])
 }

@@ -1,4 +1,5 @@
 import { Command } from 'commander'
+import { escapeForTerminal } from 'hearsay-common'
 import { CliError, EXIT } from '../exit-codes.ts'
 import { examples } from '../help.ts'
 import { Output, outputMode } from '../output/output.ts'
@@ -7,7 +8,7 @@ import { Output, outputMode } from '../output/output.ts'
 export function validateCommand(): Command {
   const command = new Command('validate')
     .description('check configuration files without starting an agent')
-    .argument('<FILE...>', 'YAML or JSON configuration files, or directories of such files')
+    .argument('<FILE...>', 'YAML, JSON or HCL configuration files, or directories of such files')
     .option('--json', 'print JSON')
     .action(run)
   return examples(command, ['hearsay validate hearsay.yaml', 'hearsay validate /etc/hearsay'])
@@ -33,7 +34,8 @@ async function run(files: readonly string[], { json = false }: { readonly json?:
 async function findError(file: string): Promise<string | null> {
   const { checkConfig, ConfigError, loadConfig } = await import('../../index.ts')
   try {
-    const { settings } = await loadConfig({ flags: {}, environment: {}, file })
+    const { settings, warnings } = await loadConfig({ flags: {}, environment: {}, file })
+    for (const warning of warnings) process.stderr.write(`hearsay: ${escapeForTerminal(warning)}\n`)
     checkConfig(settings, file)
     return null
   } catch (error) {

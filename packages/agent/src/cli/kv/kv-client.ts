@@ -11,7 +11,9 @@ export interface KvPair {
   /** The value, in base64. */
   readonly Value: string | null
   readonly Flags: bigint
+  readonly CreateIndex: bigint
   readonly ModifyIndex: bigint
+  readonly LockIndex: bigint
   readonly Session?: string
 }
 

@@ -9,9 +9,18 @@ import { countUpTo, durationHelp, timerSeconds } from '../numbers.ts'
 import { kvPath, type KvPair, pairsOf } from './kv-client.ts'
 import { losslessJson } from './lossless-json.ts'
 
+type GetOptions = ClientOptions & Partial<Record<'recurse' | 'keys' | 'detailed' | 'base64', boolean>>
+
 /** `hearsay kv get`, `ls` and `watch`. */
 export function readCommands(): Record<'get' | 'ls' | 'watch', Command> {
-  const get = new Command('get').description('print the value of a key').argument('<KEY>', 'the key to read')
+  const get = new Command('get')
+    .description('print the value of a key')
+    .argument('[KEY]', 'the key to read, or a prefix for --recurse and --keys', '')
+    .option('--recurse', 'print KEY:VALUE for every key with the prefix')
+    .option('--keys', 'print only the keys with the prefix, up to --separator')
+    .option('--separator <TEXT>', 'for --keys; empty for all levels', '/')
+    .option('--detailed', 'also print the indexes, flags and session')
+    .option('--base64', 'print values in base64')
   const ls = new Command('ls')
     .description('list keys in sorted order')
     .argument('[PREFIX]', 'list only keys with this prefix', '')
@@ -22,7 +31,7 @@ export function readCommands(): Record<'get' | 'ls' | 'watch', Command> {
     .option('--count <N>', 'exit after this many lines', countUpTo(Number.MAX_SAFE_INTEGER))
     .option('--timeout <DURATION>', durationHelp('exit after this time'), timerSeconds)
   return {
-    get: examples(addClientOptions(get.action(printValue)), [
+    get: examples(addClientOptions(get.action(printValues)), [
       'hearsay kv get app/config',
       'hearsay kv get app/config --json | jq .ModifyIndex',
     ]),
@@ -31,18 +40,32 @@ export function readCommands(): Record<'get' | 'ls' | 'watch', Command> {
   }
 }
 
-async function printValue(key: string, options: ClientOptions): Promise<void> {
+async function printValues(key: string, options: GetOptions): Promise<void> {
+  const { recurse, keys, detailed, base64 } = options
+  if (keys) return printKeys(key, options)
+  if (/^\/?$/.test(key) && !recurse) throw new CliError(EXIT.usage, 'the key is missing')
   const { client, output } = createContext(options)
-  const [pair] = pairsOf(client, await client.consul(kvPath(key), { accept: [404] }))
-  if (pair === undefined) throw new CliError(EXIT.notFound, `key "${escapeForTerminal(key)}" not found`)
-  if (output.mode === 'json') output.line(losslessJson().stringify(pair) ?? '')
-  else if (output.mode === 'tsv') process.stdout.write(valueOf(pair))
-  else output.line(valueOf(pair).toString().split('\n').map(escapeForTerminal).join('\n'))
+  const query = { recurse: recurse ? '' : undefined }
+  const pairs = pairsOf(client, await client.consul(kvPath(key), { query, accept: [404] }))
+  if (pairs.length === 0 && !recurse) throw new CliError(EXIT.notFound, `key "${escapeForTerminal(key)}" not found`)
+  if (output.mode === 'json') return output.line(losslessJson().stringify(recurse ? pairs : pairs[0]) ?? '')
+  for (const [index, pair] of pairs.entries()) {
+    const label = detailed ? `${index > 0 ? '\n' : ''}${details(pair)}` : recurse ? `${pair.Key}:` : ''
+    const bytes = Buffer.concat([Buffer.from(label), base64 ? Buffer.from(pair.Value ?? '') : valueOf(pair)])
+    if (output.mode !== 'tsv') output.line(bytes.toString().split('\n').map(escapeForTerminal).join('\n'))
+    else process.stdout.write(label === '' && !base64 ? bytes : Buffer.concat([bytes, Buffer.from('\n')]))
+  }
+}
+
+/** Returns the table of `consul kv get -detailed`, up to the value. */
+function details({ CreateIndex, Flags, Key, LockIndex, ModifyIndex, Session = '-' }: KvPair): string {
+  const rows = Object.entries({ CreateIndex, Flags, Key, LockIndex, ModifyIndex, Session, Value: '' })
+  return rows.map(([name, value]) => `${name.padEnd(17)}${value}`).join('\n')
 }
 
 async function printKeys(prefix: string, options: ClientOptions & { readonly separator?: string }): Promise<void> {
   const { client, output } = createContext(options)
-  const query = { keys: '', separator: options.separator }
+  const query = { keys: '', separator: options.separator || undefined }
   const reply = await client.consul(kvPath(prefix), { query, accept: [404] })
   const keys = reply.isOk ? reply.json<string[]>() : []
   if (output.mode === 'json') output.json(keys)
