@@ -9,6 +9,10 @@ it('parses anchors, and the same key in different maps', () => {
   expect(parse('---\na: &x { a: 1 }\nb: *x\n')).toEqual({ a: { a: 1 }, b: { a: 1 } })
 })
 
+it('ends a line at a lone carriage return', () => {
+  expect(parse('# title\ra: 1\r')).toEqual({ a: 1 })
+})
+
 it.each([
   ['a repeated key', 'a: 1\nb:\n  c: 1\n  "c": 2', 'a.yaml:4: the key "c" is repeated'],
   ['a circular value', 'a: &x [1, *x]', 'a.yaml:1: the alias *x is inside the value that it refers to'],

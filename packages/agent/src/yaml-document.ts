@@ -16,7 +16,9 @@ export function parseYaml(text: string, path: string, toError: (where: string, p
   const lines = new LineCounter()
   const lineAt = (offset: number): string => `${path}:${lines.linePos(offset).line}`
   // The parser's own check for repeated keys takes quadratic time.
-  const document = parseDocument(text, { lineCounter: lines, prettyErrors: false, uniqueKeys: false })
+  const options = { lineCounter: lines, prettyErrors: false, uniqueKeys: false }
+  // YAML ends a line at a lone carriage return too, but the parser would take the whole file for its first comment.
+  const document = parseDocument(text.replaceAll(/\r(?!\n)/g, '\n'), options)
   const error = document.errors.find(({ code }) => code === 'RESOURCE_EXHAUSTION') ?? document.errors[0]
   if (error?.code === 'RESOURCE_EXHAUSTION') throw toError(lineAt(error.pos[0]), NESTED_TOO_DEEPLY)
   if (error?.code === 'MULTIPLE_DOCS') throw toError(lineAt(error.pos[0]), 'a file must hold only one YAML document')

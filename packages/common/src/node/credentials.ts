@@ -174,7 +174,7 @@ function parseKey(pem: string, file: string): ReturnType<typeof createPrivateKey
 /** PEM blocks are ASCII. The text between them is ignored, and OpenSSL writes names there in any encoding. */
 function readPem(file: string): string {
   try {
-    return new TextDecoder().decode(readFileBytes(file, 'pem'))
+    return new TextDecoder().decode(readFileBytes(file, 'pem')).replaceAll(/\r(?!\n)/g, '\n')
   } catch (error) {
     if (looksLikeKey(file)) throw badCertificate('a TLS option', 'must be the path of a PEM file, not its contents')
     throw badCertificate(

@@ -120,10 +120,19 @@ function readText(path: string, origin: string): string {
 }
 
 function parseKeyFile(path: string, origin: string): readonly string[] {
-  const text = withoutComments(readText(path, origin))
-  const keys = text.startsWith('[') ? parseJsonKeys(text, origin) : splitList(text)
+  const text = readText(path, origin)
+  const content = withoutComments(text)
+  const keys = content.startsWith('[') ? parseJsonKeys(content, origin) : parseKeyLines(text, origin)
   if (keys.length === 0) throw new ConfigError(origin, `${path} contains no key`)
   return keys
+}
+
+function parseKeyLines(text: string, origin: string): readonly string[] {
+  return text.split(/\r\n?|\n/).flatMap((line, index) => {
+    const keys = splitList(withoutComments(line))
+    if (keys.every((key) => /^[A-Za-z\d+/]{3,}={0,2}$/.test(key))) return keys
+    throw new ConfigError(origin, `line ${index + 1} of the key file is neither a key in base64 nor a # comment`)
+  })
 }
 
 /** Parses Serf's keyring file format. */

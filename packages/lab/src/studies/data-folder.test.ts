@@ -25,7 +25,7 @@ describe('a data folder', () => {
     'name,count\na,1\nb,2',
     'name,count\n\na,1\r\nb,2\n,\n\n',
     '\ufeffName, Count\na, 1\nb, 2\n',
-    '# note, with a comma\n"name";"count"\na;1\nb;2\n',
+    '"name";"count"\na;1\nb;2\n',
     'name\tcount\na\t1\nb\t2\n',
   ])('parses %j', (text) => {
     expect(readCsv(text)).toEqual([
@@ -34,13 +34,17 @@ describe('a data folder', () => {
     ])
   })
 
-  it('reads decimal commas in a file with semicolons, unless it also has points', () => {
+  it('reads decimal commas in a file with semicolons, and rejects a point that may separate thousands', () => {
     const read = (text: string): unknown => {
       writeFileSync(join(folder, 'c.csv'), text)
-      return new DataFolder(folder).csv('c.csv', 1, (row) => [row.number('lat'), row.number('lon', -180)])
+      return new DataFolder(folder).csv('c.csv', 1, (row) => [
+        row.number('lat', -90, 90),
+        row.number('lon', -2000, 2000),
+      ])
     }
     expect(read('Lat;Lon\n40,634;-74,051\n')).toEqual([[40.634, -74.051]])
     expect(read('Lat;Lon\n40.634;-74.051\n')).toEqual([[40.634, -74.051]])
+    expect(() => read('Lat;Lon\n40;1.013\n')).toThrow('"lon" is "1.013", which may mean 1013')
     expect(() => read('Lat;Lon\n40,634;-74.051\n')).toThrow('other numbers have a decimal comma')
   })
 
@@ -53,6 +57,7 @@ describe('a data folder', () => {
     ['name,count\na,1\nb,x\n', 'a.csv:3: "count" is "x", but must be a number from 0 to 9'],
     ['name,count\na,1.5\nb,1\n', 'a.csv:2: "count" is 1.5, but must be an integer'],
     ['name,count\na,\nb,1\n', 'a.csv:2: "count" is empty'],
+    ['count,name\n#DIV/0!,a\n1,b\n2,c\n', 'a.csv:2: "count" is "#DIV/0!"'],
     ['name,total\na,1\nb,1\n', 'a.csv:2: the header has no column "count"'],
     ['name,count\na,1\nb\n', 'a.csv:3: Invalid Record Length'],
     ['name,count,Count\na,1,2\nb,1,2\n', 'the header has the column "count" twice'],

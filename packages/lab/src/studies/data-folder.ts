@@ -11,15 +11,18 @@ export class DataError extends Error {
   override readonly name = 'DataError'
 }
 
+/** The decimal mark of a file. It is `unknown` in a file with semicolons that has no decimal comma. */
+type DecimalMark = 'point' | 'comma' | 'unknown'
+
 /** One record of a CSV file. Its methods throw if a field is invalid. */
 export class CsvRow {
   /** The fields, by the names of their columns in lower case. */
   readonly #fields: Readonly<Record<string, string>>
-  readonly #hasDecimalCommas: boolean
+  readonly #mark: DecimalMark
 
-  constructor(fields: Readonly<Record<string, string>>, hasDecimalCommas: boolean) {
+  constructor(fields: Readonly<Record<string, string>>, mark: DecimalMark) {
     this.#fields = fields
-    this.#hasDecimalCommas = hasDecimalCommas
+    this.#mark = mark
   }
 
   isEmpty(column: string): boolean {
@@ -33,9 +36,12 @@ export class CsvRow {
 
   number(column: string, min = 0, max: number = Number.MAX_SAFE_INTEGER): number {
     const text = this.text(column)
-    if (this.#hasDecimalCommas && text.includes('.'))
+    const grouped = /^-?[1-9]\d{0,2}\.\d{3}$/.test(text) ? Number(text.replace('.', '')) : Number.NaN
+    if (this.#mark === 'comma' && text.includes('.'))
       throw new Error(`"${column}" is "${text.slice(0, 40)}", but other numbers have a decimal comma: remove the point`)
-    const value = Number(this.#hasDecimalCommas ? text.replace(',', '.') : text)
+    if (this.#mark === 'unknown' && grouped >= min && grouped <= max)
+      throw new Error(`"${column}" is "${text}", which may mean ${grouped}: write that, or use a decimal comma`)
+    const value = Number(this.#mark === 'comma' ? text.replace(',', '.') : text)
     if (value >= min && value <= max) return value
     const range = max === Number.MAX_SAFE_INTEGER ? `of at least ${min}` : `from ${min} to ${max}`
     throw new Error(`"${column}" is "${text.slice(0, 40)}", but must be a number ${range}`)
@@ -79,15 +85,13 @@ export class DataFolder {
   csv<T>(file: string, minRows: number, parseRow: (row: CsvRow) => T): T[] | undefined {
     const text = this.#read(file, readTextFile)
     if (text === undefined) return undefined
-    const delimiter = /[,;\t]/.exec(/^[^#\r\n].*/m.exec(text)?.[0] ?? '')?.[0] ?? ',' // the first in the header
+    const delimiter = /[,;\t]/.exec(text)?.[0] ?? ',' // the first in the header
     const records = this.#records(file, text, delimiter)
     // Where the comma is the decimal mark, spreadsheets separate the fields with semicolons.
-    const hasDecimalCommas =
-      delimiter === ';' &&
-      records.some(({ record }) => Object.values(record).some((field) => /^-?\d+,\d+$/.test(field)))
-    const rows = records.map(({ record, info }) =>
-      this.#at(file, info.lines, () => parseRow(new CsvRow(record, hasDecimalCommas))),
-    )
+    const hasComma = ({ record }: { record: Record<string, string> }): boolean =>
+      Object.values(record).some((field) => /^-?\d+,\d+$/.test(field))
+    const mark = delimiter !== ';' ? 'point' : records.some(hasComma) ? 'comma' : 'unknown'
+    const rows = records.map(({ record, info }) => this.#at(file, info.lines, () => parseRow(new CsvRow(record, mark))))
     this.#assertComplete(file, rows.length + 1, minRows + 1)
     return rows
   }
@@ -96,7 +100,7 @@ export class DataFolder {
   lines<T>(file: string, minLines: number, parseLine: (line: string) => T): T[] | undefined {
     const lines = this.#read(file, readTextFile)?.split(/\r\n?|\n/)
     const records = lines?.flatMap((line, index) =>
-      /^\s*(?:#|$)/.test(line) ? [] : [this.#at(file, index + 1, () => parseLine(line.trim()))],
+      line.trim() === '' ? [] : [this.#at(file, index + 1, () => parseLine(line.trim()))],
     )
     if (records !== undefined) this.#assertComplete(file, records.length, minLines)
     return records
@@ -160,8 +164,6 @@ export class DataFolder {
 const CSV_OPTIONS = {
   info: true,
   trim: true,
-  comment: '#',
-  comment_no_infix: true,
   record_delimiter: ['\r\n', '\n', '\r'],
   skip_empty_lines: true,
   skip_records_with_empty_values: true,

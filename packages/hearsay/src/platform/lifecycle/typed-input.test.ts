@@ -101,6 +101,12 @@ describe('files', () => {
     expect([...(optionsFromEnv({ HEARSAY_KEY_FILE: save(text) }).key as string[])]).toEqual([KEY, OTHER_KEY])
   })
 
+  it('names the line of a key file that is not a key, without quoting it', () => {
+    expect(() => optionsFromEnv({ HEARSAY_KEY_FILE: save(`# keys\nKEY=${KEY}`) })).toThrow(
+      /^HEARSAY_KEY_FILE: line 2 of the key file is neither a key in base64 nor a # comment$/,
+    )
+  })
+
   it('reads a keyring with a byte order mark', () => {
     expect(readKeyringFile(NODE_FILES, save(`\ufeff["${KEY}"]`))).toEqual([parseKey(KEY)])
   })

@@ -27,6 +27,10 @@ it('reads durations and booleans in a scenario, but leaves names alone', () => {
   })
 })
 
+it('rejects an empty scenario, as a failed command leaves it', () => {
+  expect(() => readScenario('', 's.yaml')).toThrow('s.yaml: the file is empty')
+})
+
 it('reads durations in a sweep', () => {
   const { axes } = parseSweep('task: spread\ngrid: { latencyMs: [5, 20ms, 0.1s] }', 's.yaml')
   expect(axes).toEqual([{ name: 'latencyMs', values: [5, 20, 100] }])

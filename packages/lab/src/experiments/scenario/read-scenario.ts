@@ -21,6 +21,7 @@ export function readScenario(text: string, path: string): Scenario {
  */
 export function readChecked<T>(text: string, path: string, check: (value: unknown) => T): T {
   const { document, lineAt } = parseYaml(text, path, (where, problem) => optionError(`${where}: ${problem}`))
+  if (document.contents === null) throw optionError(`${path}: the file is empty; write {} to run with the defaults`)
   parseTypedValues(document)
   const value = valueOf(document, path)
   try {

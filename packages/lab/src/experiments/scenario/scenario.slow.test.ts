@@ -81,7 +81,7 @@ faults: [{ kind: partition, at: 20000, groups: [[0], [1, 2, 3, 4, 5, 6, 7]], dur
   })
 
   it('has defaults for omitted fields', () => {
-    expect(readScenario('', 's.yaml')).toMatchObject({ seed: 1, nodes: 10, durationMs: 60_000, faults: [] })
+    expect(readScenario('{}', 's.yaml')).toMatchObject({ seed: 1, nodes: 10, durationMs: 60_000, faults: [] })
   })
 
   it('is rejected with the line, field and allowed values if it is invalid', () => {
