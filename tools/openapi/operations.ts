@@ -2,6 +2,7 @@ import type { GenericSchema } from 'valibot'
 import * as browse from '../../packages/agent/src/browse/requests.ts'
 import { dnsQuery } from '../../packages/agent/src/dns/dns-routes.ts'
 import * as node from '../../packages/agent/src/http/bodies.ts'
+import * as map from '../../packages/agent/src/http/map-bodies.ts'
 import * as store from '../../packages/agent/src/http/store-bodies.ts'
 import { feedQuery } from '../../packages/agent/src/ui/feed-route.ts'
 
@@ -82,8 +83,14 @@ export const OPERATIONS: Readonly<Record<string, readonly Operation[]>> = {
     ['GET rings', 'RingsResponse', 'List the rings'],
     ['GET ring', 'RingResponse', 'Measure the balance and load of a ring', { query: node.ringQuery }],
     ['GET ring/owners', 'RingOwnersResponse', 'Find the owners of a key', { query: node.ownersQuery }],
-    ['GET map', 'MapValueResponse', 'Read a key of a sharded map', { query: node.mapKeyQuery }],
-    ['DELETE map', 'MapDeleteResponse', 'Delete a key of a sharded map', { query: node.mapKeyQuery }],
+  ],
+  Maps: [
+    ['GET maps', 'MapsResponse', 'List the sharded maps and their memory'],
+    ['GET map/keys', 'MapKeysResponse', 'List the first or the largest keys', { query: map.mapKeysQuery }],
+    ['GET map/entries', 'MapEntriesLine', 'Stream the keys with a prefix', { query: map.mapEntriesQuery }],
+    ['GET map', 'MapValueResponse', 'Read a key', { query: map.mapKeyQuery }],
+    ['PUT map', 'MapSetResponse', 'Write a key', { body: map.mapSetBody }],
+    ['DELETE map', 'MapDeleteResponse', 'Delete a key', { query: map.mapKeyQuery }],
   ],
   Keys: [
     ['GET keys', 'KeysResponse', 'List the encryption keys of all members', { query: node.keysQuery }],

@@ -68,13 +68,20 @@ export type { KeysResponse, OwnKeys, RotationLine } from './http/key-responses.t
 export type { LogLevelResponse, ReloadResponse } from './http/control-routes.ts'
 export type { ReputationResponse } from './http/quarantine-routes.ts'
 export type {
-  MapDeleteResponse,
-  MapValueResponse,
   RingOwnersResponse,
   RingResponse,
   RingsResponse,
   Surveyed,
 } from './http/ring-routes.ts'
+export type {
+  MapDeleteResponse,
+  MapEntriesLine,
+  MapKey,
+  MapKeysResponse,
+  MapSetResponse,
+  MapsResponse,
+  MapValueResponse,
+} from './http/map-responses.ts'
 export type { StatusResponse } from './http/status-response.ts'
 export type {
   DebugResponse,

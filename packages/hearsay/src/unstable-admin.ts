@@ -49,7 +49,15 @@ export { describeRings, type RingDescription, type RingParticipant } from './fea
 export { shardOf } from './core/placement.ts'
 export { compileExpression } from './features/serf/re2.ts'
 export { ExpressionBudget } from './features/serf/expression-budget.ts'
-export { deleteMapKey, findMap, holdersOf, readMapKey, scanMap } from './features/sharded-map/inspect.ts'
+export {
+  deleteMapKey,
+  findMap,
+  holdersOf,
+  type MapValue,
+  readMapKey,
+  scanMap,
+  writeMapKey,
+} from './features/sharded-map/inspect.ts'
 export type { ScannedEntry, ScanOptions } from './features/sharded-map/scan.ts'
 export type { TopicReport } from './features/topics/topic-report.ts'
 export { distance } from './membership/coordinates/coordinate.ts'

@@ -93,6 +93,8 @@ export const KINDS: Readonly<Record<string, Kind>> = {
     ],
   },
   'hearsay.map.key': { roles: LAN, trigger: get('hearsay/map?name=m&key=k') },
+  'hearsay.map.codec': { roles: LAN, trigger: get('hearsay/map?name=m&key=k') },
+  'hearsay.map.scan': { roles: LAN, trigger: get('hearsay/map/keys?name=m') },
   'hearsay.agent.kv': { roles: LAN, trigger: async (scene) => scene.changeTags() },
   'hearsay.strong-store': {
     roles: LAN,
@@ -175,7 +177,6 @@ export const EXEMPT: Readonly<Record<'unread' | 'notSent' | 'afterNameConflict',
   notSent: [
     'hearsay.strong-store.lost-locks', // only the server of the embedded store, which is the hostile peer here
     ...'request nested borrow handoff claim delete served'.split(' ').map((name) => `hearsay.ring.${name}`),
-    'hearsay.map.scan',
     'hearsay.node.describe',
     'hearsay.node.recover',
     'hearsay.builtIn',

@@ -36,6 +36,10 @@ import type {
   RotationLine,
   ReloadResponse,
   MapDeleteResponse,
+  MapEntriesLine,
+  MapKeysResponse,
+  MapSetResponse,
+  MapsResponse,
   MapValueResponse,
   RingOwnersResponse,
   RingResponse,
@@ -223,6 +227,22 @@ export class AgentClient {
 
   ringOwners(name: string, key: string, count?: string): Promise<RingOwnersResponse> {
     return this.#request('GET', withQuery('ring/owners', { name, key, count }))
+  }
+
+  maps(): Promise<MapsResponse> {
+    return this.#request('GET', 'maps')
+  }
+
+  mapKeys(query: Query): Promise<MapKeysResponse> {
+    return this.#request('GET', withQuery('map/keys', query))
+  }
+
+  mapEntries(name: string, prefix: string): AsyncGenerator<MapEntriesLine> {
+    return this.#stream(withQuery('map/entries', { name, prefix }))
+  }
+
+  setMapKey(target: object, value: Uint8Array): Promise<MapSetResponse> {
+    return this.#request('PUT', 'map', { ...target, payloadBase64: base64(value) })
   }
 
   getMapKey(name: string, key: string): Promise<MapValueResponse> {

@@ -198,6 +198,11 @@ export function toNativeError(text: string): CliError | undefined {
   const body = parseObject(text) as Partial<ErrorResponse> | undefined
   const { code, message }: Partial<ErrorResponse['error']> = body?.error ?? {}
   if (typeof code !== 'string' || typeof message !== 'string') return undefined
+  return toCliError(code, message)
+}
+
+/** Converts an error that the agent has reported. */
+export function toCliError(code: string, message: string): CliError {
   return new CliError(EXIT_CODES[code] ?? EXIT.failed, escapeForTerminal(message))
 }
 

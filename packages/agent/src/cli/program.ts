@@ -55,6 +55,7 @@ const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, CommandLoa
   'Read and write shared state:': {
     stores: async () => (await import('./commands/lists.ts')).storesCommand(),
     store: async () => (await import('./commands/store.ts')).storeCommand(),
+    map: async () => (await import('./commands/map.ts')).mapCommand(),
     kv: async () => (await import('./commands/kv.ts')).kvCommand(),
     lock: async () => (await import('./commands/lock.ts')).lockCommand(),
     alertmanager: async () => (await import('./commands/alertmanager.ts')).alertmanagerCommand(),

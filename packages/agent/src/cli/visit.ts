@@ -10,7 +10,7 @@ import type { Visit, VisitFlags } from './visitor.ts'
 const COMMANDS = [
   ['members', 'doctor', 'diff-views', 'ping', 'reach', 'monitor', 'ui'],
   ['why', 'remove', 'take-over', 'forget-missing', 'bootstrap'],
-  ['topics', 'subscribe', 'publish', 'stores', 'store', 'ring'],
+  ['topics', 'subscribe', 'publish', 'stores', 'store', 'map', 'ring'],
 ].flat()
 /** The subcommands of `store` that are about one agent's replica. */
 const OWN_REPLICA = ['diff', 'repair', 'quarantine', 'accept-data-loss']

@@ -1,5 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http'
-import type { FastifyInstance } from 'fastify'
+import type { FastifyInstance, FastifyReply } from 'fastify'
 import type { AgentAccess } from '../access/agent-access.ts'
 import type { Role } from '../consul/acl.ts'
 import { randomToken } from '../access/tokens.ts'
@@ -51,7 +51,7 @@ const READER_ROUTES: ReadonlySet<string> = new Set([
       'quarantine',
       'evidence',
     ],
-    ['services', 'service', 'dns', 'topics', 'rings', 'ring', 'ring/owners'],
+    ['services', 'service', 'dns', 'topics', 'rings', 'ring', 'ring/owners', 'maps', 'map/keys'],
     ['stores', 'cluster-stores', 'store/keys', 'store/value', 'kv', 'kv/keys', 'kv/sessions'],
   ].flatMap((names) => names.map((name) => `GET /v1/hearsay/${name}`)),
 ])
@@ -92,6 +92,11 @@ export function requireToken(http: FastifyInstance, access: AgentAccess): void {
     if (!access.isHttpOpen) return { schema: SCHEMA, token: access.readOnlyToken }
     throw new RequestError(409, 'ERR_UNSUPPORTED', 'this agent allows everything without a token: unset "insecureHttp"')
   })
+}
+
+/** Returns whether a reply is for a read-only token. */
+export function isReadOnly(reply: FastifyReply): boolean {
+  return reply.hasHeader('hearsay-read-only')
 }
 
 /** Returns the token in the `Authorization` header, or `''`. */

@@ -215,12 +215,6 @@ export const viewQuery: v.GenericSchema<unknown, { of: string }> = v.strictObjec
 /** `GET ring`. */
 export const ringQuery: v.GenericSchema<unknown, { name: string }> = v.strictObject({ name: ringName })
 
-/** `GET map` and `DELETE map`. */
-export const mapKeyQuery: v.GenericSchema<unknown, { name: string; key: string }> = v.strictObject({
-  name: ringName,
-  key: v.string(),
-})
-
 /** `GET ring/owners`. */
 export const ownersQuery: v.GenericSchema<unknown, { name: string; key: string; count: string }> = v.strictObject({
   name: ringName,

@@ -52,6 +52,7 @@ import {
   toTraceResponse,
   type TraceResponse,
 } from './responses.ts'
+import { addMapRoutes } from './map-routes.ts'
 import { addRingRoutes } from './ring-routes.ts'
 import { singleFlight } from './single-flight.ts'
 import { stableTraces } from './stable-traces.ts'
@@ -117,6 +118,7 @@ export function addNodeRoutes(http: FastifyInstance, agent: RouteTarget): void {
   addCoordinateRoutes(http, agent.node)
   addQuarantineRoutes(http, agent.node)
   addRingRoutes(http, agent.node)
+  addMapRoutes(http, agent.node)
   addDnsRoutes(http, agent.dns)
   addStoreRoutes(http, agent.node, agent.stores)
   addStoreRecoveryRoutes(http, agent.node, agent.stores)

@@ -187,6 +187,8 @@ async function callRingRoutes(): Promise<void> {
   await node.ring('carts', { handle: () => '' }).ready()
   await agent.node.join(node.address)
   for (const path of ['rings', 'ring?name=carts', 'ring/owners?name=carts&key=k']) await call(agent, `GET ${path}`)
+  for (const path of ['maps', 'map/keys?name=users&limit=1', 'map/entries?name=users']) await call(agent, `GET ${path}`)
+  await call(agent, 'PUT map', { name: 'users', key: 'k', payload: '2', ttlMs: 60_000, if: 'present' })
   for (const method of ['GET', 'DELETE']) await call(agent, `${method} map?name=users&key=k`)
 }
 

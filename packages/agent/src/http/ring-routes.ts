@@ -3,16 +3,14 @@ import type { FastifyInstance } from 'fastify'
 import type { HearsayNode } from 'hearsay'
 import {
   holdersOf,
-  deleteMapKey,
   describeRings,
   LIMITS,
-  readMapKey,
   type RingDescription,
   type RingParticipant,
   shardOf,
 } from 'hearsay/unstable/admin'
 import type { InferOutput } from 'valibot'
-import { mapKeyQuery, ownersQuery, ringQuery } from './bodies.ts'
+import { ownersQuery, ringQuery } from './bodies.ts'
 import { RequestError } from './request-error.ts'
 import { SCHEMA, type Versioned } from './responses.ts'
 import { validate } from './validate.ts'
@@ -77,21 +75,6 @@ export interface RingOwnersResponse extends Surveyed {
   }[]
 }
 
-/** `GET map`. */
-export interface MapValueResponse extends Versioned {
-  /** The value as JSON text. */
-  readonly json: string
-  readonly version: number
-  /** Null if the key does not expire. */
-  readonly ttlMs: number | null
-}
-
-/** `DELETE map`. */
-export interface MapDeleteResponse extends Versioned {
-  /** Whether the key existed. */
-  readonly deleted: boolean
-}
-
 const LOAD_WINDOW_MS = 1000
 
 /** Adds the routes that describe the cluster's rings. The agent is not in any ring, so it asks the members. */
@@ -99,16 +82,6 @@ export function addRingRoutes(http: FastifyInstance, node: HearsayNode): void {
   http.get('/v1/hearsay/rings', () => listRings(node))
   http.get('/v1/hearsay/ring', ({ query }) => measureRing(node, validate(ringQuery, query)))
   http.get('/v1/hearsay/ring/owners', ({ query }) => findOwners(node, validate(ownersQuery, query)))
-  http.get('/v1/hearsay/map', async ({ query }): Promise<MapValueResponse> => {
-    const { name, key } = validate(mapKeyQuery, query)
-    const entry = await readMapKey(node, await findRing(node, `map:${name}`), key)
-    if (entry === undefined) throw new RequestError(404, 'ERR_NO_SUCH_KEY', `sharded map "${name}" has no such key`)
-    return { schema: SCHEMA, ...entry, ttlMs: Number.isFinite(entry.ttlMs) ? entry.ttlMs : null }
-  })
-  http.delete('/v1/hearsay/map', async ({ query }): Promise<MapDeleteResponse> => {
-    const { name, key } = validate(mapKeyQuery, query)
-    return { schema: SCHEMA, deleted: await deleteMapKey(node, await findRing(node, `map:${name}`), key) }
-  })
 }
 
 async function listRings(node: HearsayNode): Promise<RingsResponse> {

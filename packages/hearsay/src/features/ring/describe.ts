@@ -13,7 +13,16 @@ export const DESCRIBE_METHOD = 'hearsay.ring.describe'
 const TIMEOUT_MS = 2000
 const MAX_RINGS = 10_000
 const MAX_RESPONSE = { bytes: 4 * 1024 * 1024, values: 262_144, objects: 4 * MAX_RINGS, names: 64 }
-type Count = 'weight' | 'served' | 'waiting' | 'keysToSend' | 'backups' | 'keys' | 'backupKeys' | 'keysWithoutBackup'
+type Count =
+  | 'weight'
+  | 'served'
+  | 'waiting'
+  | 'keysToSend'
+  | 'backups'
+  | 'keys'
+  | 'backupKeys'
+  | 'keysWithoutBackup'
+  | 'bytes'
 const isReport = objectOf({
   weight: numberUpTo(MAX_WEIGHT),
   served: isCount,
@@ -23,6 +32,7 @@ const isReport = objectOf({
   keys: isCount,
   backupKeys: isCount,
   keysWithoutBackup: isCount,
+  bytes: isCount,
   claims: (claims) => claims instanceof Map && arrayOf(arrayOf(isCount, 2), MAX_CLAIMS)([...claims]),
 })
 
@@ -88,8 +98,22 @@ async function ask(node: RpcApi, member: Member): Promise<RingParticipant[] | un
 
 /** Copies only the known fields of a report. */
 function toParticipant(report: RingReport, member: Member): RingParticipant {
-  const { name, weight, served, waiting, keysToSend, claims, backups, keys, backupKeys, keysWithoutBackup } = report
-  return { name, weight, served, waiting, keysToSend, claims, backups, keys, backupKeys, keysWithoutBackup, member }
+  const { name, weight, served, waiting, keysToSend, claims, backups, keys, backupKeys, keysWithoutBackup, bytes } =
+    report
+  return {
+    name,
+    weight,
+    served,
+    waiting,
+    keysToSend,
+    claims,
+    backups,
+    keys,
+    backupKeys,
+    keysWithoutBackup,
+    bytes,
+    member,
+  }
 }
 
 function byName(a: { readonly name: string }, b: { readonly name: string }): number {

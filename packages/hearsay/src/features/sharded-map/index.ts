@@ -12,6 +12,7 @@ import { baseSettings, MAP_PREFIX, RING_RULES, ringRegistry } from '../ring/inde
 import { rpc } from '../rpc/index.ts'
 import type { ShardedMapApi, ShardedMapOptions } from './api.ts'
 import { Connections, type Serve } from './connections.ts'
+import { convert } from './convert.ts'
 import { Holder } from './holder.ts'
 import { MapDirectory } from './map-directory.ts'
 import { MapService, mergeSessions } from './map-service.ts'
@@ -22,7 +23,7 @@ import { shardOf } from './protocol/shards.ts'
 import { readScan } from './scan.ts'
 import { serveScan } from './scan-service.ts'
 import { OpenShardedMap } from './sharded-map.ts'
-import { type Batch, KEY_METHOD, NOTHING, RETRY, readBatch, SCAN_METHOD } from './wire.ts'
+import { type Batch, CODEC_METHOD, KEY_METHOD, NOTHING, RETRY, readBatch, SCAN_METHOD } from './wire.ts'
 
 export type * from './api.ts'
 export { type CallOptions, MAX_TIMEOUT_MS, SLOW_MS } from './client.ts'
@@ -106,6 +107,11 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
         const reader = new ByteReader(payload)
         const holder = maps.get(reader.text('a map name'))?.holder
         return holder === undefined ? NOTHING : serveScan(holder, readScan(reader), from)
+      })
+      calls.handle(CODEC_METHOD, (payload) => {
+        const reader = new ByteReader(payload)
+        const service = maps.get(reader.text('a map name'))?.service
+        return service === undefined ? NOTHING : convert(service, reader)
       })
       calls.handle(KEY_METHOD, async (payload, { from }) => {
         const reader = new ByteReader(payload)

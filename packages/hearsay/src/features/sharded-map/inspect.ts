@@ -1,15 +1,42 @@
-import { ByteReader, decodeUtf8, HearsayError } from 'hearsay-common'
-import { candidate } from '../../core/placement.ts'
+import { ByteReader, checkOptions, decodeUtf8, HearsayError } from 'hearsay-common'
+import { candidate, type Placement } from '../../core/placement.ts'
 import type { BaseNode } from '../../node/base-node.ts'
 import { type Lifecycle, lifecycleOf } from '../../node/leave.ts'
 import { checkKey, describeRings, MAP_PREFIX, type RingDescription, writerFor } from '../ring/index.ts'
 import type { RpcApi } from '../rpc/index.ts'
+import type { ShardedMapSetOptions } from './api.ts'
+import { tooLarge } from './memory.ts'
+import { MAX_COPIED_BYTES } from './protocol/shard-copy.ts'
 import { shardOf } from './protocol/shards.ts'
 import { View } from './protocol/view.ts'
-import { SCAN_RETRY_MS, type ScannedEntry, type ScanOptions, type ScanRoute, scanPages } from './scan.ts'
-import { encodeBatch, KEY_METHOD, OPERATIONS, plain, readOutcomes, readTtl, SCANS, STATUSES } from './wire.ts'
+import {
+  emptyUnlessFinal,
+  SCAN_RETRY_MS,
+  type ScannedEntry,
+  type ScanOptions,
+  type ScanRoute,
+  scanPages,
+} from './scan.ts'
+import { RULES } from './sharded-map.ts'
+import {
+  CODEC_METHOD,
+  CODECS,
+  CONVERSIONS,
+  encodeBatch,
+  isRead,
+  isYes,
+  KEY_METHOD,
+  OPERATIONS,
+  type Operation,
+  operationOf,
+  plain,
+  readOutcomes,
+  readTtl,
+  SCANS,
+  STATUSES,
+} from './wire.ts'
 
-const TIMEOUT_MS = 5000
+const TIMEOUT_MS = 10_000
 
 /**
  * Returns the names of a key's owner in a sharded map, and then of the members that keep its backups.
@@ -32,26 +59,67 @@ export function holdersOf({ participants }: RingDescription, key: string): strin
   return new View({ number: 0, digest: 0 }, members).holdersOf(shardOf(key)).map(({ name }) => name)
 }
 
+/** The result of {@link readMapKey}. */
+export interface MapValue {
+  /** The encoded value. */
+  readonly value: Uint8Array
+  readonly json: string
+  /** False if `json` has lost something, such as the type of a `Date`. */
+  readonly isExact: boolean
+  readonly codec: (typeof CODECS)[number]
+  readonly version: number
+  /** `Infinity` if the key does not expire. */
+  readonly ttlMs: number
+}
+
 /**
  * Reads a key of a sharded map that this node has not opened. The owner converts the value to JSON.
  *
- * @param ring - The map's ring, from `describeRings()`.
- * @returns `undefined` if the key is absent. `ttlMs` is `Infinity` if it does not expire.
- * @throws {HearsayError} `ERR_BAD_OPTION` if the ring is not a map's; `ERR_UNAVAILABLE`; the errors of
- *   `node.request()`.
+ * @param ring - The map's ring, from {@link findMap}.
+ * @returns `undefined` if the key is absent.
+ * @throws {HearsayError} `ERR_BAD_OPTION` if the ring is not a map's; `ERR_UNDECODABLE`; `ERR_UNAVAILABLE`;
+ *   `ERR_TIMEOUT` if no owner has answered for 10 seconds.
  * @example
  * const node = await createNode({ plugins: [shardedMap()] })
  * await node.shardedMap('plans').set('asha', 'team')
- * for (const ring of (await describeRings(node)).rings) console.log(await readMapKey(node, ring, 'asha'))
+ * console.log(await readMapKey(node, await findMap(node, 'plans'), 'asha'))
  */
 export async function readMapKey(
-  node: RpcApi,
+  node: BaseNode & RpcApi,
   ring: RingDescription,
   key: string,
-): Promise<{ json: string; version: number; ttlMs: number } | undefined> {
-  const reader = new ByteReader(await send(node, ring, key, OPERATIONS.inspect))
-  if (reader.isAtEnd) return undefined
-  return { version: reader.integer('a version'), ttlMs: readTtl(reader), json: decodeUtf8(reader.rest()) }
+): Promise<MapValue | undefined> {
+  const owner = new KeyOwner(node, ring, key)
+  const entry = new ByteReader(await owner.run(plain(OPERATIONS.get)))
+  if (entry.isAtEnd) return undefined
+  const stored = { version: entry.integer('a version'), ttlMs: readTtl(entry), value: entry.rest() }
+  const reader = new ByteReader(await owner.convert(CONVERSIONS.toJson, stored.value))
+  const codec = CODECS[reader.integer('a codec', 0, CODECS.length - 1)] as MapValue['codec']
+  return { ...stored, codec, isExact: reader.integer('a flag', 0, 1) === 1, json: decodeUtf8(reader.rest()) }
+}
+
+/**
+ * Writes a key of a sharded map that this node has not opened, as `set()` does. The owner encodes the value.
+ *
+ * @param input - JSON, unless the map's codec is `'text'` or `'bytes'`.
+ * @throws {HearsayError} As {@link readMapKey} and `set()` do.
+ * @example
+ * const node = await createNode({ plugins: [shardedMap()] })
+ * await node.shardedMap('plans').ready()
+ * await writeMapKey(node, await findMap(node, 'plans'), 'asha', new TextEncoder().encode('"team"'))
+ */
+export async function writeMapKey(
+  node: BaseNode & RpcApi,
+  ring: RingDescription,
+  key: string,
+  input: Uint8Array,
+  options: Pick<ShardedMapSetOptions, 'ttlMs' | 'if'> = {},
+): Promise<boolean> {
+  checkOptions<ShardedMapSetOptions>(options, RULES.set)
+  const owner = new KeyOwner(node, ring, key)
+  const value = await owner.convert(CONVERSIONS.fromInput, input)
+  if (value.length > MAX_COPIED_BYTES) throw tooLarge(value.length)
+  return isYes(await owner.run(operationOf(OPERATIONS.set, options, value)))
 }
 
 /**
@@ -61,11 +129,10 @@ export async function readMapKey(
  * @example
  * const node = await createNode({ plugins: [shardedMap()] })
  * await node.shardedMap('plans').set('asha', 'team')
- * for (const ring of (await describeRings(node)).rings) await deleteMapKey(node, ring, 'asha')
+ * await deleteMapKey(node, await findMap(node, 'plans'), 'asha')
  */
-export async function deleteMapKey(node: RpcApi, ring: RingDescription, key: string): Promise<boolean> {
-  const slot = Number.parseInt(crypto.randomUUID().slice(-12), 16)
-  return (await send(node, ring, key, OPERATIONS.revoke, slot))[0] === 1
+export async function deleteMapKey(node: BaseNode & RpcApi, ring: RingDescription, key: string): Promise<boolean> {
+  return isYes(await new KeyOwner(node, ring, key).run(plain(OPERATIONS.revoke)))
 }
 
 /**
@@ -103,47 +170,85 @@ export async function* scanMap(
   options: ScanOptions = {},
 ): AsyncGenerator<ScannedEntry[], void> {
   checkKey(options.prefix ?? '')
-  const host = lifecycleOf(node).timers as NonNullable<Lifecycle['timers']>
-  let ring: RingDescription | undefined = await findMap(node, name)
-  const route: ScanRoute = {
-    map: name,
-    call: node.request.bind(node),
-    now: () => host.now(),
-    placement: () => ring?.placement,
-    needsMerge: () => false,
-    async pause() {
-      if (node.isClosed) throw new HearsayError('ERR_CLOSED', 'the node is closed')
-      await new Promise<void>((resolve) => host.schedule(SCAN_RETRY_MS, resolve))
-      ring = (await describeRings(node)).rings.find((one) => one.name === MAP_PREFIX + name)
-    },
-  }
+  const route = routeTo(node, await findMap(node, name))
   for await (const { entries } of scanPages(route, options.values ? SCANS.entries : SCANS.keys, options)) yield entries
 }
 
-async function send(
-  node: RpcApi,
-  { name, placement }: RingDescription,
-  key: string,
-  operation: number,
-  slot?: number,
-): Promise<Uint8Array> {
-  checkKey(key)
+/** Reaches a map's owners from outside its ring. Each pause ends by asking the members for the ring again. */
+function routeTo(node: BaseNode & RpcApi, { name, placement }: RingDescription): ScanRoute {
   if (!name.startsWith(MAP_PREFIX)) throw new HearsayError('ERR_BAD_OPTION', `ring "${name}" is not a sharded map`)
-  const owner = placement.owner(shardOf(key))?.name
-  const batch = {
-    slot: slot ?? 0,
-    sequence: Number(slot !== undefined),
-    operations: [plain(operation)],
-    isRetry: false,
+  const host = lifecycleOf(node).timers as NonNullable<Lifecycle['timers']>
+  let latest: Placement | undefined = placement
+  return {
+    map: name.slice(MAP_PREFIX.length),
+    call: node.request.bind(node),
+    now: () => host.now(),
+    placement: () => latest,
+    needsMerge: () => false,
+    async pause() {
+      if (node.isClosed) throw new HearsayError('ERR_CLOSED', 'the node is closed')
+      const { promise, resolve } = Promise.withResolvers<void>()
+      host.schedule(SCAN_RETRY_MS, resolve)
+      node.once('close', resolve) // which cancels the timer
+      await promise
+      node.off('close', resolve)
+      latest = (await describeRings(node)).rings.find((one) => one.name === name)?.placement
+    },
   }
-  const writer = writerFor(name.slice(MAP_PREFIX.length))
-  writer.text(key)
-  const payload = encodeBatch(batch, writer)
-  const reply =
-    owner === undefined ? undefined : await node.request(owner, KEY_METHOD, payload, { timeoutMs: TIMEOUT_MS })
-  const status = reply?.[0]
-  const isFinal = status === STATUSES.served || status === STATUSES.failed
-  const [outcome] = isFinal && reply ? readOutcomes({ status, body: reply.subarray(1) }, batch) : []
-  if (outcome instanceof Uint8Array) return outcome
-  throw outcome ?? new HearsayError('ERR_UNAVAILABLE', `no member of "${name}" serves the key at the moment: try again`)
+}
+
+/** Calls the owner of one key, and follows the key if it moves. */
+class KeyOwner {
+  readonly #route: ScanRoute
+  readonly #key: string
+  readonly #deadline: number
+
+  constructor(node: BaseNode & RpcApi, ring: RingDescription, key: string) {
+    checkKey(key)
+    this.#route = routeTo(node, ring)
+    this.#key = key
+    this.#deadline = this.#route.now() + TIMEOUT_MS
+  }
+
+  /** Runs an operation. All attempts of a write have the same id, so it takes effect once. */
+  async run(operation: Operation): Promise<Uint8Array> {
+    const sequence = Number(!isRead(operation))
+    const slot = sequence && Number.parseInt(crypto.randomUUID().slice(-12), 16)
+    for (let isRetry = false; ; isRetry = true) {
+      const batch = { slot, sequence, operations: [operation], isRetry }
+      const writer = writerFor(this.#route.map)
+      writer.text(this.#key)
+      const reply = await this.#call(KEY_METHOD, encodeBatch(batch, writer))?.catch(emptyUnlessFinal)
+      const status = reply?.[0]
+      const isFinal = status === STATUSES.served || status === STATUSES.failed
+      const [outcome] = isFinal && reply ? readOutcomes({ status, body: reply.subarray(1) }, batch) : []
+      if (outcome instanceof Error) throw outcome
+      if (outcome !== undefined) return outcome
+      await this.#pause(sequence > 0 ? '; the write may or may not have run' : '')
+    }
+  }
+
+  async convert(direction: number, input: Uint8Array): Promise<Uint8Array> {
+    const writer = writerFor(this.#route.map)
+    writer.integer(direction)
+    writer.raw(input)
+    for (;;) {
+      const reply = await this.#call(CODEC_METHOD, writer.toBytes())?.catch(emptyUnlessFinal)
+      if (reply !== undefined && reply.length > 0) return reply.subarray(1)
+      await this.#pause('')
+    }
+  }
+
+  #call(method: string, payload: Uint8Array): Promise<Uint8Array> | undefined {
+    const owner = this.#route.placement()?.owner(shardOf(this.#key))?.name
+    const timeoutMs = Math.max(1, this.#deadline - this.#route.now())
+    return owner === undefined ? undefined : this.#route.call(owner, method, payload, { timeoutMs })
+  }
+
+  async #pause(note: string): Promise<void> {
+    if (this.#route.now() < this.#deadline) await this.#route.pause()
+    if (this.#route.now() < this.#deadline) return
+    const problem = `no member of sharded map "${this.#route.map}" has served the key within ${TIMEOUT_MS} ms`
+    throw new HearsayError('ERR_TIMEOUT', problem + note)
+  }
 }

@@ -1,6 +1,13 @@
-import { badOption, encodeUtf8, HearsayError } from 'hearsay-common'
+import { badOption, HearsayError } from 'hearsay-common'
 import type { TraceContext } from '../../core/trace-context.ts'
-import { type Codec, decodeValue, encodeValue } from '../../plugin-api/codec.ts'
+import {
+  type Codec,
+  type CodecName,
+  decodeValue,
+  encodeValue,
+  resolveCodec,
+  SchemaCodec,
+} from '../../plugin-api/codec.ts'
 import { HANDLERS, writerFor } from '../ring/index.ts'
 import { AnnouncedWrites } from './announced-writes.ts'
 import { applyCount, type Count, encodeSum, encodeTotal, prefixOf, RecentCounts } from './count.ts'
@@ -92,6 +99,14 @@ export class MapService {
     })
     this.#replacements = new RecentCounts(() => holder.shards.account.maxBytes)
     this.#unstored = new RecentCounts(() => 8 * holder.shards.account.maxBytes)
+  }
+
+  /** The built-in codec that has the format of the map's values, or `custom`. */
+  get codecName(): CodecName | 'custom' {
+    const names = ['structured', 'json', 'text', 'bytes'] as const
+    return this.codec instanceof SchemaCodec
+      ? 'json'
+      : (names.find((name) => resolveCodec(name) === this.codec) ?? 'custom')
   }
 
   get #now(): number {
@@ -354,8 +369,7 @@ export class MapService {
     if (type === OPERATIONS.use || type === OPERATIONS.peek) writer.byte(entry.use)
     writer.integer(entry.version)
     writeTtl(writer, entry.expiresAt - now)
-    if (type !== OPERATIONS.inspect) entry.writeValue(writer)
-    else writer.raw(encodeUtf8(toText(this.decode(entry.value as Uint8Array))))
+    entry.writeValue(writer)
     return writer.toBytes()
   }
 
@@ -503,13 +517,4 @@ function isEvictable(type: number): boolean {
  */
 function isOfStore({ type }: Operation): boolean {
   return isEvictable(type) || type === OPERATIONS.renew
-}
-
-/** Returns a value as JSON for people. Maps, sets and bytes become arrays, and big integers strings. */
-function toText(value: unknown): string {
-  const replace = (_key: string, part: unknown): unknown => {
-    if (typeof part === 'bigint') return String(part)
-    return part instanceof Map || part instanceof Set || part instanceof Uint8Array ? [...part] : part
-  }
-  return JSON.stringify(value, replace)
 }

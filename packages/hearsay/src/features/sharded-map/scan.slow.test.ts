@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest'
 import { AVAILABLE, type MapCluster, start } from '../../../../../test/features/sharded-map/cluster.ts'
 import { sample } from '../../../../../test/support/size.ts'
-import { scanMap } from './inspect.ts'
+import { findMap, readMapKey, scanMap, writeMapKey } from './inspect.ts'
 import { shardOf } from './protocol/shards.ts'
 import type { OpenShardedMap } from './sharded-map.ts'
 
@@ -81,6 +81,17 @@ describe('reading many keys of a sharded map', () => {
     const texts = new Map(entries.map(({ key, value }) => [key, new TextDecoder().decode(value)]))
     expect([entries.length, texts]).toEqual([ENTRIES.size, ENTRIES])
     expect(entries[0]).toMatchObject({ size: 1500, ttlMs: Infinity, use: 0 })
+  })
+
+  it('lets such a node write and read keys whose owner has just crashed', async () => {
+    const { net, members } = await start(3)
+    const node = await net.createNode({ name: 'outside', join: members[0].node.address })
+    await net.settle(node.ready())
+    const ring = await net.settle(findMap(node, 'm'))
+    const key = [...ENTRIES.keys()].find((one) => ring.placement.owner(shardOf(one))?.name === 'n1') as string
+    net.crash(members[1].node)
+    expect(await net.settle(writeMapKey(node, ring, key, Uint8Array.of(0x37), { if: 'absent' }))).toBe(true)
+    expect(await net.settle(readMapKey(node, ring, key))).toMatchObject({ json: '7', codec: 'structured' })
   })
 
   it('cuts a large shard into pages, and continues it on the next owner', async () => {

@@ -178,8 +178,11 @@ function readPage(from: ByteReader, kind: number, shards: readonly number[], rem
   return { count, entries }
 }
 
-/** No code of the application runs on the owner, so its errors are hearsay's own. Any other failure is retried. */
-function emptyUnlessFinal(error: unknown): Uint8Array {
+/**
+ * Turns the failure of a call to a map's member into an empty response, unless a retry would not help. The member's
+ * errors are hearsay's own, and so keep their codes.
+ */
+export function emptyUnlessFinal(error: unknown): Uint8Array {
   if (error instanceof RemoteError)
     throw new HearsayError(error.code as HearsayErrorCode, error.message, { cause: error })
   if (error instanceof HearsayError && error.code === 'ERR_ABORTED') throw error

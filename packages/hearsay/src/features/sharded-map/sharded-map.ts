@@ -37,7 +37,17 @@ import type { MapService } from './map-service.ts'
 import { tooLarge } from './memory.ts'
 import { MAX_COPIED_BYTES, USES } from './protocol/shard-copy.ts'
 import { SCAN_RETRY_MS, type ScannedEntry, type ScanOptions, type ScanPage, type ScanRoute, scanPages } from './scan.ts'
-import { CONDITIONS, isYes, MAX_TTL_MS, OPERATIONS, type Operation, plain, readTtl, SCANS } from './wire.ts'
+import {
+  CONDITIONS,
+  isYes,
+  MAX_TTL_MS,
+  OPERATIONS,
+  type Operation,
+  operationOf,
+  plain,
+  readTtl,
+  SCANS,
+} from './wire.ts'
 
 /** The most keys of one `getMany()`, which starts all of its reads at once. */
 const MAX_MANY = 100_000
@@ -48,7 +58,10 @@ const NO_OPTIONS = {}
 const TTL: Rule = [numbers(1, MAX_TTL_MS), choices(Infinity)]
 const VERSION = integers(CONDITIONS.notDestroyed + 1)
 const WAIT: Rules<RequestOptions> = { signal: SIGNAL, timeoutMs: numbers(1, MAX_TIMEOUT_MS) }
-const RULES = {
+/** The rules for the options of a map's methods. */
+export const RULES: Record<'set' | 'change' | 'increment', Rules<ShardedMapSetOptions>> & {
+  scan: Rules<ShardedMapScanOptions>
+} = {
   set: { ...WAIT, ttlMs: TTL, if: [choices('absent', 'present'), VERSION] } as Rules<ShardedMapSetOptions>,
   change: { ...WAIT, if: VERSION } as Rules<ShardedMapSetOptions>,
   scan: { ...WAIT, prefix: 'string' } as Rules<ShardedMapScanOptions>,
@@ -287,9 +300,7 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     options: ShardedMapSetOptions,
     argument?: Uint8Array | number,
   ): Uint8Array | Promise<Uint8Array> {
-    const { if: wanted = 'always', ttlMs = Number.POSITIVE_INFINITY } = options
-    const condition = typeof wanted === 'number' ? wanted : CONDITIONS[wanted]
-    return this.#client.run(key, { type, condition, ttlMs, argument }, options)
+    return this.#client.run(key, operationOf(type, options, argument), options)
   }
 
   /** Starts once this node's earlier operations have ended, so that the scan includes them. */

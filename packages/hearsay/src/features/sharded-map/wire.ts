@@ -1,12 +1,19 @@
 import { ByteReader, type ByteWriter, HearsayError, type HearsayErrorCode } from 'hearsay-common'
 import { writerFor } from '../ring/index.ts'
+import type { ShardedMapSetOptions } from './api.ts'
 import type { Reply } from './protocol/requests.ts'
 import { MAX_COPIED_BYTES } from './protocol/shard-copy.ts'
 
 /** The rpc method that asks an owner for one page of its shards. */
 export const SCAN_METHOD = 'hearsay.map.scan'
-/** The rpc method with which an operator's node reads or deletes a key, without opening the map itself. */
+/** The rpc method with which an operator's node reads or writes a key, without opening the map itself. */
 export const KEY_METHOD = 'hearsay.map.key'
+/** The rpc method with which such a node has a value converted by the map's codec. */
+export const CODEC_METHOD = 'hearsay.map.codec'
+/** The directions of {@link CODEC_METHOD}. */
+export const CONVERSIONS = { toJson: 0, fromInput: 1 } as const
+/** The codecs that {@link CODEC_METHOD} tells apart. */
+export const CODECS = ['structured', 'json', 'text', 'bytes', 'custom'] as const
 /** The longest TTL, which is over 300 years. */
 export const MAX_TTL_MS = 1e13
 /** The least time for which a destroyed session leaves a tombstone. */
@@ -32,7 +39,6 @@ export const OPERATIONS = {
   get: 0,
   peek: 1,
   use: 2,
-  inspect: 3,
   set: 4,
   cache: 5,
   save: 6,
@@ -146,9 +152,15 @@ export function plain(type: number): Operation {
   return { type, condition: CONDITIONS.always, ttlMs: Number.POSITIVE_INFINITY }
 }
 
+/** Returns the operation for a method of the map. */
+export function operationOf(type: number, options: ShardedMapSetOptions, argument?: Uint8Array | number): Operation {
+  const { if: wanted = 'always', ttlMs = Number.POSITIVE_INFINITY } = options
+  return { type, condition: typeof wanted === 'number' ? wanted : CONDITIONS[wanted], ttlMs, argument }
+}
+
 /** Returns whether an operation changes nothing. */
 export function isRead({ type }: Operation): boolean {
-  return type <= OPERATIONS.inspect
+  return type <= OPERATIONS.use
 }
 
 /** Returns whether an operation is a read that may show a write which is not on all holders yet. */
@@ -177,7 +189,7 @@ export function encodeBatch(
 export function readBatch(from: ByteReader): Batch {
   const sequence = from.integer('a sequence number')
   if (sequence === 0)
-    return { slot: 0, sequence, operations: [plain(from.integer('a read', 0, OPERATIONS.inspect))], isRetry: false }
+    return { slot: 0, sequence, operations: [plain(from.integer('a read', 0, OPERATIONS.use))], isRetry: false }
   const slot = from.integer('a slot')
   const isRetry = from.integer('a flag', 0, 1) === 1
   const operations: Operation[] = []
@@ -208,6 +220,7 @@ function writeOperation(into: ByteWriter, operation: Operation): void {
 
 function readOperation(from: ByteReader): Operation {
   const type = from.integer('an operation', 0, OPERATIONS.count)
+  if (type > OPERATIONS.use && type < OPERATIONS.set) from.fail('an operation is unknown')
   const condition = from.integer('a condition', 0, type === OPERATIONS.count ? COUNTS.reset : undefined)
   const ttlMs = readTtl(from)
   const hasValue = type >= OPERATIONS.set && type <= OPERATIONS.save
