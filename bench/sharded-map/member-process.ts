@@ -1,4 +1,5 @@
 /** An application process that uses either a sharded map or Redis. */
+import { deepStrictEqual } from 'node:assert'
 import { randomBytes } from 'node:crypto'
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -13,6 +14,8 @@ export type Command =
   | { readonly type: 'hearsay'; readonly address: string | undefined }
   | { readonly type: 'redis'; readonly address: string | undefined }
   | { readonly type: 'get' | 'set'; readonly from: number; readonly count: number; readonly inFlight: number }
+  /** Writes small values, or reads them all `rounds` times and verifies them. */
+  | { readonly type: 'fill' | 'scan'; readonly values: keyof typeof SMALL; readonly rounds: number }
   | { readonly type: 'status' }
   /** Collects garbage, and starts to watch the event loop. */
   | { readonly type: 'rest' }
@@ -32,8 +35,14 @@ type AddCommand = (pipeline: ChainableCommander) => ChainableCommander
 
 const VALUE = randomBytes(100).toString('hex')
 const TTL_MS = 3_600_000
+const SMALL_KEYS = 10_000
+const SMALL = {
+  numbers: (i: number): unknown => 7 * i,
+  objects: (i: number): unknown => ({ name: `player ${i}`, score: 7 * i }),
+}
 const delays = monitorEventLoopDelay({ resolution: 10 })
 let client: Record<'get' | 'set', (key: string, inFlight: number) => Promise<unknown>>
+let bulk: { fill(entries: Map<string, unknown>): Promise<unknown>; scan(): Promise<[string, unknown][]> }
 let copies = (): number => 0
 
 serveParent<Command, Result>(async (command) => {
@@ -48,8 +57,24 @@ serveParent<Command, Result>(async (command) => {
     delays.enable()
     return {}
   }
+  if ('values' in command) {
+    const entries = new Map(Array.from({ length: SMALL_KEYS }, (_, i) => [`score:${i}`, SMALL[command.values](i)]))
+    if (command.type === 'fill') return bulk.fill(entries).then(() => ({}))
+    const times: number[] = []
+    while (times.length < command.rounds) {
+      const startedAt = performance.now()
+      const found = await bulk.scan()
+      times.push(performance.now() - startedAt)
+      deepStrictEqual([found.length, new Map(found)], [entries.size, entries])
+    }
+    return { medianMs: summarize(times).median }
+  }
   if (command.type === 'redis') {
     const redis = new Redis(`redis://${command.address}`)
+    bulk = {
+      fill: (entries) => redis.mset(Array.from(entries, ([key, value]) => [key, JSON.stringify(value)]).flat()),
+      scan: () => scanRedis(redis),
+    }
     const read = batch(redis, (pipeline) => pipeline)
     // WAIT covers all earlier writes of its connection, so no write resolves before the replica has it.
     const write = batch(redis, (pipeline) => pipeline.wait(1, 0))
@@ -65,6 +90,14 @@ serveParent<Command, Result>(async (command) => {
     const map = node.shardedMap('bench')
     await map.ready()
     client = { get: (key) => map.get(key), set: (key) => map.set(key, VALUE, { ttlMs: TTL_MS }) }
+    bulk = {
+      fill: (entries) => Promise.all(Array.from(entries, ([key, value]) => map.set(key, value))),
+      async scan() {
+        const found: [string, unknown][] = []
+        for await (const entry of map.entries({ prefix: 'score:' })) found.push(entry)
+        return found
+      },
+    }
     copies = () => node.stats().rings.reduce((sum, { keys, backupKeys }) => sum + keys + backupKeys, 0)
     return { address: node.address }
   }
@@ -81,6 +114,24 @@ serveParent<Command, Result>(async (command) => {
   const { median, max } = summarize(times)
   return { medianMs: median, maxMs: max }
 })
+
+/** Sends each `MGET` together with the next `SCAN`, so that a page costs one round trip. */
+async function scanRedis(redis: Redis): Promise<[string, unknown][]> {
+  const found: [string, unknown][] = []
+  const read = async (keys: string[]): Promise<void> => {
+    for (const [i, text] of (await redis.mget(keys)).entries())
+      found.push([keys[i] as string, JSON.parse(text as string)])
+  }
+  const reads: Promise<void>[] = []
+  let cursor = '0'
+  do {
+    const [next, keys] = await redis.scan(cursor, 'MATCH', 'score:*', 'COUNT', 1000)
+    if (keys.length > 0) reads.push(read(keys))
+    cursor = next
+  } while (cursor !== '0')
+  await Promise.all(reads)
+  return found
+}
 
 /** Returns a function that adds a command to the pipeline of the current tick, and waits for that whole pipeline. */
 function batch(redis: Redis, finish: AddCommand): (add: AddCommand) => Promise<void> {

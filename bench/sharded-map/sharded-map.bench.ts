@@ -1,7 +1,7 @@
 /**
- * `npm run bench -- sharded-map [speed] [large]`: three application processes with an encrypted map and one backup, beside
+ * `npm run bench -- sharded-map [speed] [scan] [large]`: three application processes with an encrypted map and one backup, beside
  * three with ioredis, a Redis primary, one replica and `WAIT 1` after each pipeline of writes. Values have 200 bytes.
- * Options: `--rounds N` and `--keys N`.
+ * `scan` reads 10,000 small values with `entries()`, beside `SCAN` with `MGET`. Options: `--rounds N` and `--keys N`.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
@@ -34,7 +34,7 @@ const LOADS = [
 
 const { values, positionals } = parseArgs({ options: OPTIONS, allowPositionals: true })
 prepareRedis()
-for (const name of select(['speed', 'large'], String, positionals)) await (name === 'speed' ? speed() : large())
+for (const part of select([speed, scan, large], ({ name }) => name, positionals)) await part()
 
 async function speed(): Promise<void> {
   await using ours = await start('hearsay')
@@ -49,6 +49,20 @@ async function speed(): Promise<void> {
         compare(`${type}, ${inFlight} in flight: ${figure}, µs`, pairs, target)
       }
     }
+  }
+}
+
+async function scan(): Promise<void> {
+  await using ours = await start('hearsay')
+  await using theirs = await start('redis')
+  for (const small of ['numbers', 'objects'] as const) {
+    const ask = async (type: 'fill' | 'scan', { members: [first] }: Cluster): Promise<number> =>
+      1000 * ((await first.request({ type, values: small, rounds: 20 })).medianMs ?? 0)
+    for (const cluster of [ours, theirs]) await ask('fill', cluster)
+    const pairs = []
+    for (let round = 0; round <= Number(values.rounds); round++)
+      pairs.push([await ask('scan', ours), await ask('scan', theirs)])
+    compare(`reading 10,000 ${small}, µs`, pairs.slice(1), 1)
   }
 }
 
