@@ -139,7 +139,8 @@ function encodeScan(map: string, { kind, prefix, isStrict, needsMerge, after, sh
 export function readScan(from: ByteReader): ScanRequest {
   const flag = (): boolean => from.integer('a flag', 0, 1) === 1
   const kind = from.integer('a kind of scan', SCANS.keys, SCANS.clear)
-  const [isStrict, needsMerge] = [flag(), flag()]
+  const isStrict = flag()
+  const needsMerge = flag()
   const after = flag() ? readKey(from) : undefined
   const prefix = readKey(from)
   const shards: number[] = []
@@ -169,7 +170,8 @@ function readPage(from: ByteReader, kind: number, shards: readonly number[], rem
   }
   if (isCut) {
     const id = shards[finished] as number
-    const [last, before] = [entries.at(-1)?.key, remaining.get(id)]
+    const last = entries.at(-1)?.key
+    const before = remaining.get(id)
     if (last === undefined || shardOf(last) !== id || (before !== undefined && last <= before))
       from.fail('a page makes no progress')
     remaining.set(id, last)
