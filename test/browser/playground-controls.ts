@@ -32,7 +32,7 @@ export async function useTheControls(app: PlaygroundPage, report: Report): Promi
 
   await canvas.press('ArrowLeft')
   await app.button('Cut off').press('Enter')
-  await expectLast({ kind: 'partition', groups: [[1, 3]] })
+  await expectLast({ kind: 'partition', groups: [[1], [3]] })
   await app.button('Heal').press('Enter')
   await expectLast({ kind: 'heal' })
   await canvas.click({ position: { x: width / 2, y: height - 34 } })

@@ -1,4 +1,5 @@
-import type { ReplicatedStore, Topic } from 'hearsay'
+import type { ReplicatedStore, Topic, TopicGap } from 'hearsay'
+import { plural } from 'hearsay-common'
 import { HearsayError } from 'hearsay/core'
 import { nodeName } from '../layers/membership.ts'
 import { informedByRound, spreadCurve, upTo } from './curves.ts'
@@ -32,6 +33,10 @@ export class DataModel extends NodeModel {
   /** The ids of the valid messages or writes sent so far. */
   readonly #sent = new Set<number>()
   #rejected = 0
+  /** The nodes that have missed a message because it has expired. */
+  readonly #withGaps = new Set<number>()
+  /** The gaps in the log. Each is logged for its first node only, because a whole side of a partition can have it. */
+  readonly #loggedGaps = new Set<string>()
   /** How many user events have arrived at nodes other than their sender. */
   #eventsDelivered = 0
 
@@ -76,6 +81,9 @@ export class DataModel extends NodeModel {
       counters: [
         { label: `Have every ${noun}`, value: complete, unit: 'nodes' },
         ...this.#eventCounters(),
+        ...(this.#withGaps.size > 0
+          ? [{ label: 'Missed expired messages', value: this.#withGaps.size, unit: 'nodes' }]
+          : []),
         rejected,
         ...counters,
       ],
@@ -115,6 +123,17 @@ export class DataModel extends NodeModel {
       if (handlerMs > 0 && hops !== 0) this.net.block(node, handlerMs)
       this.#deliver(index, payload)
     })
+    this.#topics[index].on('gap', (gap) => gap.reason === 'lost' && this.#onExpired(index, gap))
+  }
+
+  #onExpired(node: number, { from = 'another node', sequence, missed }: TopicGap): void {
+    this.#withGaps.add(node)
+    const key = `${from} ${sequence} ${missed}`
+    if (this.#loggedGaps.has(key)) return
+    this.#loggedGaps.add(key)
+    const messages = missed === undefined ? 'messages' : plural(missed, 'message')
+    const cause = `${missed === 1 ? 'It has' : 'They have'} expired, because nodes retain messages for only a minute.`
+    this.scene.log.add('bad', `${nodeName(node)} will never get ${messages} from ${from}. ${cause}`)
   }
 
   /** User events are best effort, so their delivered share says more than the number of nodes that have them all. */

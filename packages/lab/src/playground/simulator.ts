@@ -233,7 +233,8 @@ export class Simulator {
 
   #send(node: number): void {
     const { scene } = this
-    scene.spread = new Spread(this.#messages++, node, scene.now, scene.running.length)
+    const roundMs = scene.run.protocol === 'rumor' ? this.model.roundMs : undefined
+    scene.spread = new Spread(this.#messages++, node, scene.now, scene.running.length, roundMs)
     this.model.send?.(node, createPayload(scene.spread.id, true))
   }
 }

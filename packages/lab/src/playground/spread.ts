@@ -1,3 +1,4 @@
+import { plural } from 'hearsay-common'
 import { nodeName } from '../layers/membership.ts'
 import { type EventLog, formatMs } from './event-log.ts'
 import type { Arrivals, Counter } from './frame.ts'
@@ -23,13 +24,22 @@ export class Spread {
   readonly holders: Set<number> = new Set()
   maxHop = 0
   lastAfterMs = 0
+  readonly #roundMs: number | undefined
 
-  constructor(id: number, origin: number, sentAt: number, audience: number) {
+  /** @param roundMs - If given, delays are reported in rounds of this length. */
+  constructor(id: number, origin: number, sentAt: number, audience: number, roundMs?: number) {
+    this.#roundMs = roundMs
     this.id = id
     this.origin = origin
     this.sentAt = sentAt
     this.audience = audience
     this.arrive(origin, sentAt, -1)
+  }
+
+  /** The number of rounds until the last arrival. Undefined if the protocol has no rounds. */
+  get #rounds(): number | undefined {
+    const roundMs = this.#roundMs
+    return roundMs && Math.floor(((this.sentAt % roundMs) + this.lastAfterMs) / roundMs)
   }
 
   /** Records that the message arrived at `node`. Returns whether this was its first arrival there. */
@@ -53,13 +63,18 @@ export class Spread {
     if (size !== this.audience && size !== Math.ceil(this.audience / 2)) return
     const [tone, share] = size === this.audience ? (['ok', 'all'] as const) : (['info', `${size} of`] as const)
     const subject = `The latest ${noun} from ${nodeName(this.origin)}`
-    log.add(tone, `${subject} has reached ${share} ${this.audience} nodes after ${formatMs(now - this.sentAt)}.`)
+    const delay = this.#rounds === undefined ? formatMs(now - this.sentAt) : plural(this.#rounds, 'round')
+    log.add(tone, `${subject} has reached ${share} ${this.audience} nodes after ${delay}.`)
   }
 
   counters(noun: string): Counter[] {
     return [
       { label: `Have the latest ${noun}`, value: this.holders.size, unit: 'nodes' },
-      { label: 'Last arrival after', value: Math.round(this.lastAfterMs), unit: 'ms' },
+      {
+        label: 'Last arrival after',
+        value: this.#rounds ?? Math.round(this.lastAfterMs),
+        unit: this.#rounds === undefined ? 'ms' : 'rounds',
+      },
       ...(this.maxHop > 0 ? [{ label: 'Longest path', value: this.maxHop, unit: 'hops' }] : []),
     ]
   }

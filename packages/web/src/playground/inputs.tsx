@@ -1,4 +1,4 @@
-import { useState } from 'preact/hooks'
+import { useId, useLayoutEffect, useState } from 'preact/hooks'
 import { Field } from '../views/parts.tsx'
 
 interface NumberProps {
@@ -11,20 +11,35 @@ interface NumberProps {
   readonly onChange: (value: number) => void
 }
 
-/**
- * A field for an integer. If a value is out of range, the browser shows a validation message and `onChange` is not
- * called.
- */
-export function NumberField({ label, unit = '', hint, onChange, ...limits }: NumberProps) {
+/** A field for an integer. A value that is out of range stays marked as refused, and `onChange` is not called. */
+export function NumberField({ label, unit = '', hint, value, onChange, min, max }: NumberProps) {
+  const [refused, setRefused] = useState<string | undefined>(undefined)
+  useLayoutEffect(() => setRefused(undefined), [value, max])
+  const id = useId()
+  const commit = (input: HTMLInputElement): void => {
+    setRefused(input.validity.valid ? undefined : input.value)
+    if (input.validity.valid && input.valueAsNumber !== value) onChange(input.valueAsNumber)
+  }
   return (
-    <Field label={unit === '' ? label : `${label} (${unit})`} hint={hint}>
-      <input
-        type="number"
-        required
-        {...limits}
-        onChange={({ currentTarget }) => currentTarget.reportValidity() && onChange(currentTarget.valueAsNumber)}
-      />
-    </Field>
+    <div>
+      <Field label={unit === '' ? label : `${label} (${unit})`} hint={hint}>
+        <input
+          type="number"
+          required
+          min={min}
+          max={max}
+          value={refused ?? value}
+          aria-invalid={refused !== undefined}
+          aria-describedby={refused === undefined ? undefined : id}
+          onChange={({ currentTarget }) => commit(currentTarget)}
+        />
+      </Field>
+      {refused !== undefined && (
+        <p id={id} class="refusal" role="alert">
+          Enter a whole number from {min} to {max}. The run still uses {value}.
+        </p>
+      )}
+    </div>
   )
 }
 

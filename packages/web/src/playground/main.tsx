@@ -4,6 +4,7 @@ import { Banner, Page } from '../views/parts.tsx'
 import { route } from '../views/route.ts'
 import { Shell } from '../views/shell.tsx'
 import { followAddress } from './address.ts'
+import { Comparison } from './comparison.tsx'
 import { DOCS_URL } from './docs.ts'
 import { Inspector } from './inspector.tsx'
 import { NodeControls } from './node-controls.tsx'
@@ -44,6 +45,7 @@ function App() {
           </div>
           <div class="results">
             <Counters />
+            {!isTour && <Comparison />}
             <LogAndCurves />
             <Inspector />
           </div>

@@ -2,9 +2,9 @@ import { computed } from '@preact/signals'
 import { type Command, type Lie, NODE_STATES, nodeName, PROTOCOLS } from 'hearsay-lab/internal'
 import { quantity } from '../views/format.ts'
 import { Badge, Card, Details } from '../views/parts.tsx'
-import { moveToSide } from './partition.ts'
+import { isAlone, moveToSide, reconnect } from './partition.ts'
 import { decode, lookOf } from './picture.ts'
-import { act, isReady, observer, run, select, selected, snapshot } from './state.ts'
+import { act, isReady, observer, refusedSelection, run, select, selected, snapshot } from './state.ts'
 
 const SLOW_MS = 500
 const LIES: Readonly<Record<Lie, string>> = {
@@ -14,12 +14,13 @@ const LIES: Readonly<Record<Lie, string>> = {
   none: 'Stop lying',
 }
 
-const title = computed(() => `Node ${nodeName(selected.value)}`)
+const title = computed(() => (refusedSelection.value === undefined ? `Node ${nodeName(selected.value)}` : 'No node'))
 
 /** The actions on the selected node. */
 export function NodeControls() {
   return (
     <Card title={title} actions={<Chooser />}>
+      <Refusal />
       <Actions />
     </Card>
   )
@@ -33,10 +34,22 @@ function Chooser() {
       required
       min={0}
       max={run.value.nodes - 1}
-      value={selected.value}
-      onInput={({ currentTarget }) => currentTarget.validity.valid && select(currentTarget.valueAsNumber)}
-      onChange={({ currentTarget }) => currentTarget.reportValidity()}
+      value={refusedSelection.value ?? selected.value}
+      aria-invalid={refusedSelection.value !== undefined}
+      onInput={({ currentTarget: { validity, value, valueAsNumber } }) =>
+        validity.valid ? select(valueAsNumber) : (refusedSelection.value = value)
+      }
     />
+  )
+}
+
+function Refusal() {
+  const text = refusedSelection.value
+  if (text === undefined) return null
+  return (
+    <p class="refusal" role="alert">
+      {text !== '' && `There is no node ${text}. `}Enter a number from 0 to {run.value.nodes - 1}.
+    </p>
   )
 }
 
@@ -50,7 +63,7 @@ function Actions() {
   const nodes = [node]
   const isLiar = current?.liars[node] === 1
   const isSlow = current?.slow[node] === 1
-  const side = current?.groups[node] ?? 0
+  const isCutOff = current !== undefined && isAlone(current.groups, node)
   const count = Math.min(200, Math.floor(protocol.maxMessages / 10))
   const button = (label: string, command: Command, isEnabled: boolean, style?: string) =>
     protocol.actions.includes(command.kind) && (
@@ -60,7 +73,7 @@ function Actions() {
     )
   const look = current && lookOf(current, node)
   return (
-    <fieldset class="stack" aria-label="Node actions" disabled={!isReady.value}>
+    <fieldset class="stack" aria-label="Node actions" disabled={!isReady.value || refusedSelection.value !== undefined}>
       <div class="row">
         {button('Publish', { kind: 'publish', node }, isUp, 'primary')}
         {button('Write', { kind: 'write', node }, isUp, 'primary')}
@@ -72,7 +85,9 @@ function Actions() {
         )}
         {button(state === 'paused' ? 'Resume' : 'Pause node', { kind: isUp ? 'pause' : 'resume', nodes }, !isDown)}
         {button(isSlow ? 'Speed up' : 'Slow down', { kind: 'slow', nodes, delayMs: isSlow ? 0 : SLOW_MS }, !isDown)}
-        <button onClick={() => moveToSide(nodes, side === 0 ? 1 : 0)}>{side === 0 ? 'Cut off' : 'Reconnect'}</button>
+        <button onClick={() => (isCutOff ? reconnect(node) : moveToSide(nodes))}>
+          {isCutOff ? 'Reconnect' : 'Cut off'}
+        </button>
         {button(`Burst of ${count}`, { kind: 'burst', node, count }, isUp)}
         {button('Leave', { kind: 'leave', nodes }, isUp)}
         {(isLiar ? (['none'] as const) : protocol.lies).map((lie) =>

@@ -9,9 +9,10 @@ import {
   type SettingValue,
 } from 'hearsay-lab/internal'
 import { Card, Field } from '../views/parts.tsx'
+import { startRun } from './address.ts'
 import { exampleRun } from './examples.ts'
 import { NumberField, Slider } from './inputs.tsx'
-import { act, isReady, load, notice, run, snapshot } from './state.ts'
+import { act, isReady, notice, run, snapshot } from './state.ts'
 
 const pastActions = computed(() => run.value.actions.filter(({ at }) => at <= (snapshot.value?.nowMs ?? 0)))
 const loss = computed(
@@ -27,7 +28,7 @@ export function ProtocolChooser() {
     <select
       aria-label="Protocol"
       value={run.value.protocol}
-      onChange={({ currentTarget }) => void load(exampleRun(currentTarget.value as ProtocolId))}
+      onChange={({ currentTarget }) => startRun(exampleRun(currentTarget.value as ProtocolId))}
     >
       {Object.entries(PROTOCOLS).map(([id, { label }]) => (
         <option value={id}>{label}</option>
@@ -124,7 +125,7 @@ function SettingField({ setting, value }: { readonly setting: Setting; readonly 
 }
 
 function change(changes: Partial<Run>): void {
-  void load({ ...run.value, ...changes })
+  startRun({ ...run.value, ...changes })
 }
 
 function resize(nodes: number): void {

@@ -75,6 +75,8 @@ export const speed = signal(1)
 export const reducedSpeed = signal<number | undefined>(undefined)
 /** The node to which the controls apply. */
 export const selected = signal(0)
+/** The text in the field of the selected node, while it names no node. The controls then apply to none. */
+export const refusedSelection = signal<string | undefined>(undefined)
 /** The node whose view of the cluster is shown, if any. */
 export const observer = signal<number | undefined>(undefined)
 /** The latest virtual time that the run has reached with its current actions. */
@@ -124,6 +126,7 @@ export function load(input: RunInput, options: LoadOptions = {}): Promise<void> 
     run.value = next
     frame.value = snapshot.value = matrix.value = observer.value = failure.value = notice.value = undefined
     furthestMs.value = 0
+    refusedSelection.value = undefined
     if (selected.peek() >= next.nodes) selected.value = 0
     playing.value = play
     const started = created.perform({ kind: 'start', run: next })
@@ -142,6 +145,7 @@ export function act(command: Command): Promise<void> {
 /** Selects a node. If the page is showing the cluster as one node sees it, the selected node becomes the viewpoint. */
 export function select(node: number): void {
   selected.value = node
+  refusedSelection.value = undefined
   if (observer.peek() !== undefined) observer.value = node
 }
 

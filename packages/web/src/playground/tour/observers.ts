@@ -1,4 +1,4 @@
-import { type Frame, nounOf, OPINIONS, type Run } from 'hearsay-lab/internal'
+import { type Frame, HOLDINGS, nounOf, OPINIONS, type Run } from 'hearsay-lab/internal'
 import { count, duration, number, percent } from '../../views/format.ts'
 
 /** Reports how many running nodes have the latest message, and when the last one got it. */
@@ -9,6 +9,17 @@ export function reach(frame: Frame, run: Run): string {
   const time = delay(frame, run, arrivals.afterMs.at(-1) ?? 0)
   const isAll = holders === counter(frame, 'Running')
   return `${share(frame, holders)} had the ${nounOf(run)} ${isAll ? `after ${time}` : 'at the end'}.`
+}
+
+/** Reports how far the latest message has spread, and whether that is final. Returns undefined if there is none. */
+export function progress(frame: Frame, run: Run): { readonly text: string; readonly isFinal: boolean } | undefined {
+  const { arrivals, holdings, states } = frame
+  if (arrivals === undefined) return undefined
+  const held = holdings.filter((holding, node) => holding > 0 && states[node] === 0)
+  const hasDiedOut = run.protocol === 'rumor' && !held.includes(HOLDINGS.indexOf('spreading'))
+  const time = delay(frame, run, arrivals.afterMs.at(-1) ?? 0)
+  const text = `${share(frame, held.length)} had the ${nounOf(run)} after ${time}.`
+  return { text, isFinal: hasDiedOut || held.length === counter(frame, 'Running') }
 }
 
 /** Reports how soon the latest rumor reached half of the nodes in its publisher's zone. */

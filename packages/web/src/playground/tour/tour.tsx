@@ -1,10 +1,11 @@
-import { encodeRun, LIMITS, PROTOCOLS, type Run } from 'hearsay-lab/internal'
+import { encodeRun, PROTOCOLS, type Run } from 'hearsay-lab/internal'
 import { useLayoutEffect, useState } from 'preact/hooks'
 import { Banner } from '../../views/parts.tsx'
-import { href, navigate, route } from '../../views/route.ts'
+import { href, navigate } from '../../views/route.ts'
 import { reducedMotion } from '../../views/theme.ts'
+import { resume } from '../address.ts'
 import { DOCS_URL } from '../docs.ts'
-import { frame, load, run, seek, snapshot } from '../state.ts'
+import { load, run, seek, snapshot } from '../state.ts'
 import { PARTS, STOPS } from './parts.ts'
 import { resultOf, runsOf, type Stop } from './stop.ts'
 
@@ -46,13 +47,15 @@ export function tourHeading(id: string | undefined) {
 /** The panel of the guided tour. It loads the runs for the tour's current stop. */
 export function Tour({ stop: id }: { readonly stop: string | undefined }) {
   const stop = stopOf(id)
-  useLayoutEffect(() => continueFreely, [])
+  const next = STOPS[STOPS.indexOf(stop) + 1]
   return (
     <section class="card tour">
       {id !== undefined && id !== stop.id && (
         <Banner tone="warn">This link names no stop, so the first is shown.</Banner>
       )}
-      <p aria-live="polite">{stop.text}</p>
+      <p class="tour-text" aria-live="polite">
+        {stop.text}
+      </p>
       <Experiment key={stop.id} stop={stop} />
       {stop.study !== undefined && (
         <p class="note">
@@ -60,6 +63,11 @@ export function Tour({ stop: id }: { readonly stop: string | undefined }) {
           {DOCS_URL === undefined ? 'full study' : <a href={`${DOCS_URL}studies/${stop.study}.html`}>full study</a>}:{' '}
           <code>npx hearsay-lab study run {stop.study}</code>
         </p>
+      )}
+      {next !== undefined && (
+        <a class="button tour-next" href={href(['tour', next.id])}>
+          Next: {next.title}
+        </a>
       )}
     </section>
   )
@@ -81,7 +89,7 @@ function Experiment({ stop }: { readonly stop: Stop }) {
   const variantOf = (target: Run): Variant =>
     (['before', 'after'] as const).find((name) => encodeRun(runs[name]) === encodeRun(target)) ?? 'own'
   useLayoutEffect(() => {
-    start(runs.before)
+    if (!resume()) start(runs.before)
     return snapshot.subscribe((last) => {
       const current = run.peek()
       if (last?.nowMs !== current.durationMs || current.protocol !== stop.setup.protocol) return
@@ -131,10 +139,4 @@ function start(target: Run): void {
 function watch(target: Run): void {
   start(target)
   document.querySelector('.picture')?.scrollIntoView({ block: 'nearest' })
-}
-
-/** Extends the current run to the maximum duration, so that the user can continue it outside the tour. */
-function continueFreely(): void {
-  if (route.peek().query.has('run')) return
-  void load({ ...run.peek(), durationMs: LIMITS.durationMs }, { atMs: frame.peek()?.nowMs ?? 0 })
 }
