@@ -21,7 +21,9 @@ import { createStore } from 'hearsay/fastify-rate-limit'
 import { HearsayPubSub } from 'hearsay/graphql-subscriptions'
 import { grpcResolver } from 'hearsay/grpc'
 import { forwardToOwner } from 'hearsay/http'
+import { hearsayStorage } from 'hearsay/better-auth'
 import { KeyvStore } from 'hearsay/keyv'
+import { hearsayDriver } from 'hearsay/unstorage'
 import { ThrottlerStore } from 'hearsay/nestjs-throttler'
 import { openTelemetry } from 'hearsay/opentelemetry'
 import type { AnyPlugin, Plugin, PluginContext } from 'hearsay/plugin-api'
@@ -207,6 +209,7 @@ describe('a node with every plugin', () => {
         default: 'l1',
         stores: { l1: withHearsayBus(a, bentostore().useL1Layer(memoryDriver())) },
       }).use(),
+    './better-auth': () => hearsayStorage(a.shardedMap('auth')),
     './express-rate-limit': () => new RateLimitStore(a.shardedMap('limits')),
     './express-session': () => new SessionStore(a.shardedMap('sessions')),
     './fastify': async () => [await Fastify().register(fastifyHearsay, { node: b })],
@@ -231,6 +234,7 @@ describe('a node with every plugin', () => {
       const net = virtualNetwork({ plugins: [plugins.shardedMap(), plugins.witness(), alertmanager()] as AnyPlugin[] })
       return [net, await net.createNode({ key: KEY, dialect: 'alertmanager' })]
     },
+    './unstorage': () => hearsayDriver(a.shardedMap('unstorage')),
     './yjs': () => a.crdt('notes', YjsDocument),
   }
 

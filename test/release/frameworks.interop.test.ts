@@ -161,3 +161,38 @@ describe('a standalone build', () => {
     }
   })
 })
+
+describe('the plugin of the guide to unstorage', () => {
+  it('shares Nitro’s data and its cache between two servers', async (context) => {
+    const project = new Project(join(root, 'nitro-storage'), process.execPath, report, signal)
+    const plugin = 'plugins/storage.js'
+    project.write(plugin, recipeFiles('docs/how-to/unstorage.md', 'Nuxt and Nitro').get(plugin) as string)
+    project.write(
+      'routes/index.js',
+      `const firstPort = defineCachedFunction(() => process.env.PORT, { name: 'port', maxAge: 3600 })
+      export default defineEventHandler(async () => {
+        const data = useStorage('data')
+        await data.setItem('visits', (await data.getItem('visits')) + 1)
+        return [await data.getItem('visits'), await firstPort()]
+      })`,
+    )
+    const library = await (tarballs ??= pack(['hearsay'], join(root, 'tarballs'), report, signal))
+    await project.install('--no-engine-strict', ...library, ...STANDALONE[1].packages)
+    await project.run('nitro', 'build')
+
+    const [first, second, ...gossip] = await freePorts(4)
+    const addresses = gossip.map((port) => `127.0.0.1:${port}`)
+    for (const [i, port] of [first, second].entries()) {
+      const cluster = { HEARSAY_BIND: addresses[i] as string, ...(i > 0 && { HEARSAY_JOIN: addresses[0] as string }) }
+      const env = { HOST: '127.0.0.1', PORT: String(port), ...cluster }
+      const server = new TestProcess(process.execPath, [join(project.folder, '.output/server/index.mjs')], env)
+      context.onTestFinished(() => server.kill())
+      let response: Response | undefined
+      await waitUntil('the server answers', async () => {
+        response = await fetch(`http://127.0.0.1:${port}/`).catch(() => undefined)
+        return response !== undefined
+      })
+      expect(await response?.json(), server.output).toEqual([i + 1, String(first)])
+    }
+  })
+})

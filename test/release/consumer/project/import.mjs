@@ -8,6 +8,8 @@ import * as http from 'hearsay/http'
 import * as fastifyLimit from 'hearsay/fastify-rate-limit'
 import * as throttler from 'hearsay/nestjs-throttler'
 import * as keyv from 'hearsay/keyv'
+import * as unstorage from 'hearsay/unstorage'
+import * as betterAuth from 'hearsay/better-auth'
 import * as unstable from 'hearsay/unstable'
 import * as reconcile from 'hearsay-extras/reconcile'
 import * as extras from 'hearsay-extras'
@@ -28,6 +30,8 @@ void exercise(hearsay, testing, plugins).then(() => {
       grpc,
       http,
       keyv,
+      unstorage,
+      betterAuth,
       unstable,
       reconcile,
       extras,

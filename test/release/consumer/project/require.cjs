@@ -10,6 +10,7 @@ const modules = [
 ]
 modules.push(require('hearsay/bentocache'), require('hearsay/graphql-subscriptions'), require('hearsay/grpc'))
 modules.push(require('hearsay/express-rate-limit'), require('hearsay/keyv'))
+modules.push(require('hearsay/unstorage'), require('hearsay/better-auth'))
 modules.push(require('hearsay/fastify-rate-limit'), require('hearsay/nestjs-throttler'))
 
 void exercise(require('hearsay'), require('hearsay/testing'), require('hearsay/plugins')).then(() => {

@@ -1,21 +1,18 @@
 /** hearsay/keyv: a storage adapter for Keyv 4, 5 and 6, and so for cache-manager and NestJS, without Redis. */
-import { badOption, checkOptions, errorMessage, HearsayError } from 'hearsay-common'
+import { badOption, checkOptions } from 'hearsay-common'
 import {
   type CallOptions,
-  CONDITIONS,
   fitKey,
   fitPrefix,
   forEachEntry,
   HASHED,
-  MAX_TIMEOUT_MS,
-  MAX_TTL_MS,
-  OPERATIONS,
   type OpenShardedMap,
   type ScannedEntry,
   type ShardedMapSource,
   STORE_TIMEOUT,
   StoreMap,
 } from '../../features/sharded-map/index.ts'
+import { CACHE_TTL_MS, DELETE, writeEntry } from '../key-value/write-entry.ts'
 
 /** Options for {@link KeyvStore}. */
 export interface KeyvStoreOptions {
@@ -29,11 +26,7 @@ export interface KeyvStoreOptions {
   readonly timeoutMs?: number | undefined
 }
 
-const DEFAULT_TIMEOUT_MS = 30_000
 const SHARED = 'several Keyv namespaces share one KeyvStore, which cannot tell their keys apart: give each Keyv its own'
-/** A map never evicts an entry that has no TTL, so a cached value without one gets this TTL of over a century. */
-const CACHE_TTL_MS = MAX_TTL_MS / 2
-const DELETE = { type: OPERATIONS.delete, condition: CONDITIONS.always, ttlMs: Infinity }
 
 /**
  * Keeps Keyv's entries in a sharded map, under `NAMESPACE::KEY`. Give each `Keyv` its own adapter. They may share a
@@ -147,29 +140,12 @@ export class KeyvStore {
     return Promise.all(entries.map(({ key, value, ttl }) => this.set(key, value, ttl).then(() => true))) as never
   }
 
-  async #write(map: OpenShardedMap<unknown>, given: string | number, value: unknown, ttlMs: number): Promise<void> {
+  #write(map: OpenShardedMap<unknown>, given: string | number, value: unknown, ttlMs: number): Promise<void> {
     const key = String(given)
     const fitted = this.#fit(key)
-    const name = this.#prefix + fitted
-    try {
-      const withKey = (): unknown => (typeof value === 'string' ? JSON.stringify([key, value]) : [key, value])
-      const operation = {
-        type: this.#evicts ? OPERATIONS.cache : OPERATIONS.set,
-        condition: CONDITIONS.always,
-        ttlMs: ttlMs > 0 && ttlMs < CACHE_TTL_MS ? Math.ceil(ttlMs) : this.#evicts ? CACHE_TTL_MS : Infinity,
-        argument: map.encode(fitted === key ? value : withKey()),
-      }
-      await map.change(name, operation, this.#limits)
-    } catch (error) {
-      const code = error instanceof HearsayError ? error.code : 'ERR_BAD_OPTION'
-      map.warn(code, `a write of Keyv has failed: ${errorMessage(error)}`)
-      // After a failed write, a cache deletes the key, because a miss is better than a stale value. The deletion
-      // continues after the caller's timeout.
-      const deleting = this.#evicts && map.change(name, DELETE, { timeoutMs: MAX_TIMEOUT_MS }).catch(() => {})
-      if (deleting !== false && code !== 'ERR_TIMEOUT' && code !== 'ERR_EMPTY_RING')
-        await map.waitAtMost(this.#limits.timeoutMs ?? DEFAULT_TIMEOUT_MS, deleting)
-      throw error
-    }
+    const withKey = (): unknown => (typeof value === 'string' ? JSON.stringify([key, value]) : [key, value])
+    const write = { library: 'Keyv', name: this.#prefix + fitted, ttlMs, evicts: this.#evicts }
+    return writeEntry(map, { ...write, value: () => (fitted === key ? value : withKey()) }, this.#limits)
   }
 
   async delete(key: string): Promise<boolean> {

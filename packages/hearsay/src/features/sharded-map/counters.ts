@@ -22,7 +22,7 @@ export interface CountLimits {
    * undefined, a request gets the owner's total or fails.
    */
   readonly silenceMs: number | undefined
-  /** The timeout of `set` and `reset`, which are ordinary writes. */
+  /** The timeout of `set` and `reset`, which are ordinary writes, and of all operations of an exact limiter. */
   readonly writeMs: number | undefined
 }
 
@@ -78,7 +78,8 @@ export class Counters {
   /** Runs a `count` operation. Resolves with the new count, or for `reset` with the old one. */
   async run(given: string, operation: Operation, limits: CountLimits): Promise<Sum | undefined> {
     const { silenceMs, writeMs } = limits
-    if (silenceMs === undefined) return (await this.#send(given, operation, EXACT)).sum
+    const exact = writeMs === undefined ? EXACT : { ...EXACT, timeoutMs: writeMs }
+    if (silenceMs === undefined) return (await this.#send(given, operation, exact)).sum
     const key = copyString(given)
     const difference = this.#differences.get(key)
     if (!isLazy(operation)) {

@@ -126,7 +126,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
    */
   claim(purpose: 'sessions' | 'cache'): void {
     if ((this.purpose ??= purpose) === purpose) return
-    const problem = `${this.context.settings.subject} cannot hold both sessions and a Keyv store with "evict: true"`
+    const problem = `${this.context.settings.subject} cannot hold both sessions and a store with "evict: true"`
     throw badOption(`${problem}: open a second map for one of them`)
   }
 

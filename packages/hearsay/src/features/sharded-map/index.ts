@@ -32,7 +32,7 @@ export { USES } from './protocol/shard-copy.ts'
 export type { ScannedEntry } from './scan.ts'
 export type { OpenShardedMap } from './sharded-map.ts'
 export * from './stores.ts'
-export { CONDITIONS, GENERATION_MARK, MAX_TTL_MS, OPERATIONS, type Operation, reuseMarkOf } from './wire.ts'
+export { CONDITIONS, COUNTS, GENERATION_MARK, MAX_TTL_MS, OPERATIONS, type Operation, reuseMarkOf } from './wire.ts'
 
 const { weight, tags, requireQuorum, codec, signal } = RING_RULES
 const RULES: Rules<ShardedMapOptions> = {
