@@ -35,6 +35,7 @@ describe('a service definition', () => {
   it.each([
     ['a.hcl', `service {\n${HCL}\n}`],
     ['a.hcl', `\ufeff# web\r\nservices = [{\r\n${HCL.replaceAll('\n', ',\r\n').replaceAll(' {', ' = {')}\r\n}]`],
+    ['a.hcl', `# web\rservice {\r${HCL.replaceAll('\n', '\r').replace('80', '"80"')}\r}`],
     ['WEB.JSON', `{"service": {${FIELDS}}}`],
     ['a.json', `{"Services": [{${FIELDS}}]}`],
     ['a.json', BODY],
@@ -182,7 +183,7 @@ describe('a bad file', () => {
     'UTF-16': ['a.json', Buffer.from('\ufeff{}', 'utf16le'), /^a\.json: is not UTF-8/],
     'deep JSON': ['a.json', '['.repeat(100_000), /nested more than 64/],
     'deep HCL': ['a.hcl', `a = ${'['.repeat(200_000)}`, /nested more than 64/],
-    'a YAML cycle': ['a.yaml', 'service: &a { meta: *a }', /nested more than 64/],
+    'a YAML cycle': ['a.yaml', 'service: &a { meta: *a }', /is inside the value/],
     'a YAML bomb': ['a.yaml', `services:\n  - &a0 [a]\n${bomb}`, /aliases expanded.*1 MiB/],
     '60,000 tags in YAML': ['a.yaml', `tags:\n${tags.map((tag) => `  ${tag}: a\n`).join('')}`, /tags.*bytes/],
     '60,000 tags of a service': ['a.json', JSON.stringify({ service: { name: 'a', tags } }), /limit/],

@@ -27,7 +27,8 @@ export async function readFiles(
   await using hcl = new HclReader()
   const nodes: ConfigNode[] = []
   for (const file of await naming(path, () => listFiles(path, warn))) {
-    const text = await naming(file, () => readText(file))
+    // The parsers do not end a line at a lone carriage return, so a comment would hide the rest of the file.
+    const text = (await naming(file, () => readText(file))).replaceAll(/\r(?!\n)/g, '\n')
     const extension = CONFIG_FILE_NAME.test(file) ? extname(file).toLowerCase() : defaultExtension
     if (extension === '.hcl') nodes.push(await hcl.read(text, file))
     else if (extension === '.json') nodes.push(readJson(text, (line) => `${file}:${line}`))

@@ -35,6 +35,7 @@ const UNSUPPORTED =
 /** Fields that only matter to Consul's servers, or to a type of check that is refused. */
 const WITHOUT_EFFECT = /^(?:token|shell|locality|h2pingusetls)$/
 const SCOPES = /^(?:namespace|partition)$/
+const INTEGERS = /^(?:port|outputMaxSize|\w+Before\w+)$/
 const BOOLEANS = /^(?:disableRedirects|\w+UseTls|tlsSkipVerify|enableTagOverride|replicate)$/
 
 function namesOf(fields: object, aliases: Record<string, string>): ReadonlyMap<string, string> {
@@ -116,6 +117,7 @@ function readRequestField(key: string, field: string, value: unknown): unknown {
 /** Reads a field that a person has written. */
 function readTyped(key: string, field: string, value: unknown, { what, source }: Context): unknown {
   if (BOOLEANS.test(field) && typeof value === 'string') return parseBoolean(value) ?? value
+  if (INTEGERS.test(field) && typeof value === 'string' && /^\d+$/.test(value)) return Number(value)
   if (/^(?:meta|headers)$/.test(field) && Array.isArray(value) && value.length > 0)
     reject(`Invalid ${what}: ${key} must be a map, not a list`)
   if (!field.endsWith('Ms')) return value
