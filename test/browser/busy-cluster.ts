@@ -1,5 +1,5 @@
 import { createNode } from 'hearsay'
-import { ring } from 'hearsay/plugins'
+import { ring, shardedMap } from 'hearsay/plugins'
 import type { Agent, AgentOptions } from '../../packages/agent/src/index.ts'
 import { waitUntil } from '../support/wait-until.ts'
 import { startAgents } from './dashboard-agents.ts'
@@ -12,9 +12,9 @@ export interface BusyCluster extends AsyncDisposable {
 }
 
 /**
- * Starts two agents, and a library node with a ring.
+ * Starts two agents, and a library node with a ring and a map.
  *
- * @param name - The name of the second member, and of a tag, service, check, topic, ring, key and session.
+ * @param name - The name of the second member, and of a tag, service, check, topic, ring, map, key and session.
  * @param value - The output of a check, the value of a key, and the payload of a message.
  */
 export async function startBusyCluster(name: string, value: string, options: AgentOptions = {}): Promise<BusyCluster> {
@@ -22,7 +22,12 @@ export async function startBusyCluster(name: string, value: string, options: Age
   const own = { name, zone: 'a', tags: Object.fromEntries([[name, name]]) }
   const agents = await startAgents(2, (index) => ({ ...shared, ...(index === 0 ? options : own) }))
   const [agent, other] = agents as unknown as [Agent, Agent]
-  const owner = await createNode({ name: 'owner', bind: '127.0.0.1:0', join: agent.node.address, plugins: [ring()] })
+  const owner = await createNode({
+    name: 'owner',
+    bind: '127.0.0.1:0',
+    join: agent.node.address,
+    plugins: [ring(), shardedMap()],
+  })
   const put = async (path: string, body: string): Promise<string> => {
     const headers = { 'x-consul-token': agent.token }
     const response = await fetch(`http://${agent.httpAddress}/v1/${path}`, { method: 'PUT', headers, body })
@@ -31,6 +36,9 @@ export async function startBusyCluster(name: string, value: string, options: Age
   }
   const encoded = encodeURIComponent(name)
   await owner.ring(name, { handle: () => '' }).ready()
+  const map = owner.shardedMap(name)
+  await map.ready()
+  await map.set(name, value, { ttlMs: 3_600_000 })
   for (const [{ node }, status] of [
     [agent, 'passing'],
     [other, 'critical'],
@@ -58,7 +66,7 @@ export async function startBusyCluster(name: string, value: string, options: Age
   const screens = [
     ['', 'members', `members/${encoded}`, `topology?member=${encoded}`, `spread?id=${id}`, 'matrix', 'storms'],
     ['services', `services/${encoded}`, 'topics', `topics/${encoded}`, 'rings', `rings/${encoded}?key=${encoded}`],
-    ['stores', `stores/data?key=${encoded}`, `kv?key=${encoded}`],
+    ['stores', `stores/data?key=${encoded}`, `kv?key=${encoded}`, 'maps', `maps/${encoded}?key=${encoded}`],
   ].flat()
   const close = async (): Promise<void> => void (await Promise.all([owner.close(), agents[Symbol.asyncDispose]()]))
   return { agent, screens, [Symbol.asyncDispose]: close }

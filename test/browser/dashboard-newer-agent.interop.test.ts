@@ -87,9 +87,9 @@ async function replay(input: {
 }
 
 describe('the dashboard of a newer agent', () => {
-  it.each(Array.from({ length: 16 }, (_, index) => index))('tolerates the mutations of screen %i', async (index) => {
+  it.each(Array.from({ length: 18 }, (_, index) => index))('tolerates the mutations of screen %i', async (index) => {
     const screen = cluster.screens[index] ?? ''
-    expect(cluster.screens).toHaveLength(16)
+    expect(cluster.screens).toHaveLength(18)
     await using page = await browser.newPage({ reducedMotion: 'reduce' })
     const responses = await record(page, screen)
     const mutations = Object.entries(responses)

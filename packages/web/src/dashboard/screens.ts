@@ -8,6 +8,7 @@ import { Services } from './screens/services.tsx'
 import { Topics } from './screens/topics.tsx'
 import { Stores } from './screens/stores.tsx'
 import { Kv } from './screens/kv.tsx'
+import { Maps } from './screens/maps.tsx'
 import { Rings } from './screens/rings.tsx'
 import { Storms } from './screens/storms.tsx'
 
@@ -31,5 +32,6 @@ export const SCREENS: readonly Screen[] = [
   { path: 'topics', label: 'Topics', group: 'Data', View: Topics },
   { path: 'stores', label: 'Stores', group: 'Data', View: Stores },
   { path: 'kv', label: 'KV', group: 'Data', View: Kv },
+  { path: 'maps', label: 'Maps', group: 'Data', View: Maps },
   { path: 'rings', label: 'Rings', group: 'Data', View: Rings },
 ]

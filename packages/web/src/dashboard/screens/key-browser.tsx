@@ -16,6 +16,27 @@ export function pageQuery(): { prefix: string; after?: string } {
   return after === undefined ? { prefix } : { prefix, after }
 }
 
+/** The links to the first page of keys and to the next one. */
+export function Pages({ next }: { readonly next: string | null }) {
+  const { path } = route.value
+  const { prefix, after } = pageQuery()
+  if (next === null && after === undefined) return null
+  return (
+    <div class="row">
+      {after !== undefined && (
+        <a class="button" href={href(path, { prefix })}>
+          First page
+        </a>
+      )}
+      {next !== null && (
+        <a class="button" href={href(path, { prefix, after: next })}>
+          Next page
+        </a>
+      )}
+    </div>
+  )
+}
+
 /**
  * Shows one page of keys and folders, with the selected key next to the list. The URL holds the prefix, the page and
  * the selected key.
@@ -85,20 +106,7 @@ export function KeyBrowser({
                   prefix === '' ? 'There are no keys yet. Open a key to create it.' : 'No key starts with this prefix.'
                 }
               />
-              {(next !== null || page.after !== undefined) && (
-                <div class="row">
-                  {page.after !== undefined && (
-                    <a class="button" href={href(path, { prefix })}>
-                      First page
-                    </a>
-                  )}
-                  {next !== null && (
-                    <a class="button" href={href(path, { prefix, after: next })}>
-                      Next page
-                    </a>
-                  )}
-                </div>
-              )}
+              <Pages next={next} />
             </>
           )}
         </Loaded>
