@@ -43,7 +43,7 @@ const report = { progress() {} } as Partial<Report> as Report
 const { signal } = new AbortController()
 let tarballs: Promise<string[]> | undefined
 
-afterAll(() => rmSync(root, { recursive: true, force: true }))
+afterAll(() => rmSync(root, { recursive: true, force: true }), 300_000) // several large node_modules
 
 /** Returns the project, and the guide's files in it. */
 async function createProject({ name, packages, files = {} }: Framework): Promise<[Project, Map<string, string>]> {
@@ -140,7 +140,7 @@ describe('a standalone build', () => {
     project.write(config, recipeFiles(FRAMEWORKS_PAGE, 'A data directory').get(config) as string)
     project.write(route[0], route[1])
     const library = await (tarballs ??= pack(['hearsay'], join(root, 'tarballs'), report, signal))
-    await project.install('--no-engine-strict', ...library, 'lmdb', ...packages)
+    await project.install(...library, 'lmdb', ...packages)
     await project.run('env', 'NEXT_TELEMETRY_DISABLED=1', name, 'build')
     const image = join(root, `image-${name}`) // cannot see the project's packages
     cpSync(join(project.folder, output[0]), image, { recursive: true, verbatimSymlinks: true })
@@ -177,7 +177,7 @@ describe('the plugin of the guide to unstorage', () => {
       })`,
     )
     const library = await (tarballs ??= pack(['hearsay'], join(root, 'tarballs'), report, signal))
-    await project.install('--no-engine-strict', ...library, ...STANDALONE[1].packages)
+    await project.install(...library, ...STANDALONE[1].packages)
     await project.run('nitro', 'build')
 
     const [first, second, ...gossip] = await freePorts(4)

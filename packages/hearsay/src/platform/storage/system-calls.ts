@@ -33,7 +33,7 @@ export function loadSystemCalls(): Promise<SystemCalls> {
 }
 
 async function load(): Promise<SystemCalls> {
-  // A bundler fails on a binary, so it must not follow this import. File tracers evaluate the name, and do follow it.
+  // A bundler fails on a binary, so it must not follow this import.
   let name = 'kof'
   name += 'fi'
   const koffi = (await import(/* webpackIgnore: true */ /* @vite-ignore */ name)) as typeof import('koffi')
