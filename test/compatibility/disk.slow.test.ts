@@ -8,6 +8,8 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { AgentClient } from '../../packages/agent/src/cli/agent-client.ts'
 import { ConsulLock } from '../../packages/agent/src/cli/kv/consul-lock.ts'
 import { VERSION } from '../../packages/agent/src/version.ts'
+import { RateLimitStore } from '../../packages/hearsay/src/adapters/express-rate-limit/index.ts'
+import { SessionStore } from '../../packages/hearsay/src/adapters/express-session/index.ts'
 import { crc32 } from '../../packages/hearsay/src/codec/index.ts'
 import * as hearsay from '../../packages/hearsay/src/index.ts'
 import { embeddedStore, shardedMap } from '../../packages/hearsay/src/plugins.ts'
@@ -293,3 +295,18 @@ describe('the files of the current version', () => {
     await expect(startAgent(dataDir, identities, true)).rejects.toThrow('holds other data')
   })
 })
+
+it.for(recordedVersions().filter((version) => version !== '0.6.0'))(
+  'the backup of a map of %s can be restored',
+  async (version) => {
+    const file = join(unpack(version, 'map-backup'), 'm.backup')
+    await using node = await hearsay.createNode({ bind: '127.0.0.1:0', plugins: [shardedMap()] })
+    const map = node.shardedMap('m')
+    const sessions = new SessionStore(map)
+    await sessions.set('out', { cookie: {} })
+    expect(await map.restore(file)).toMatchObject({ restored: 3, deleted: 1 })
+    expect(await map.getEntry('asha')).toMatchObject({ value: { cart: ['tea'] }, ttlMs: expect.closeTo(WEEK_MS, -8) })
+    expect(await sessions.all()).toMatchObject([{ id: 'in', user: 'in' }])
+    expect(await new RateLimitStore(map, { prefix: 'login' }).increment('10.0.0.7')).toMatchObject({ totalHits: 2 })
+  },
+)

@@ -3,6 +3,8 @@ import { join } from 'node:path'
 import { type Mailbox, mailbox } from 'hearsay-extras'
 import { alertmanager } from 'hearsay-extras/alertmanager'
 import { type Agent, createAgent } from '../../packages/agent/src/index.ts'
+import { RateLimitStore } from '../../packages/hearsay/src/adapters/express-rate-limit/index.ts'
+import { SessionStore } from '../../packages/hearsay/src/adapters/express-session/index.ts'
 import { createNode, createRevocation, GCounter } from '../../packages/hearsay/src/index.ts'
 import { embeddedStore, shardedMap } from '../../packages/hearsay/src/plugins.ts'
 import { createReplayFile, type ReplayFile, stringifyReplayFile } from '../../packages/lab/src/sim/replay-file.ts'
@@ -77,6 +79,7 @@ export async function recordDisk(root: string, identities: Identities): Promise<
   await recordNode(join(root, 'strict-node'), identities.a)
   await recordSnapshot(join(root, 'snapshot'))
   await recordMap(join(root, 'map'))
+  await recordMapBackup(join(root, 'map-backup'))
   await recordReplicas(join(root, 'replicas'))
   await recordSilence(join(root, 'alertmanager'))
   await recordAgent(join(root, 'agent'), identities)
@@ -115,6 +118,21 @@ async function recordNode(folder: string, strict?: Identities['a']): Promise<voi
 async function recordMap(dataDir: string): Promise<void> {
   await using node = await createNode({ dataDir, key: CLUSTER_KEY, plugins: [shardedMap()] })
   await node.shardedMap('sessions').set('asha', { cart: ['tea'] }, { ttlMs: WEEK_MS })
+}
+
+/** Writes the backup of a map with a plain key, a session, a logout and a count. */
+export async function recordMapBackup(folder: string): Promise<void> {
+  mkdirSync(folder, { recursive: true })
+  await using node = await createNode({ bind: '127.0.0.1:0', plugins: [shardedMap()] })
+  const map = node.shardedMap('m')
+  const sessions = new SessionStore(map)
+  const limits = new RateLimitStore(map, { prefix: 'login' })
+  limits.init({ windowMs: WEEK_MS })
+  await map.set('asha', { cart: ['tea'] }, { ttlMs: WEEK_MS })
+  for (const id of ['in', 'out']) await sessions.set(id, { cookie: { originalMaxAge: WEEK_MS }, user: id })
+  await sessions.destroy('out')
+  await limits.increment('10.0.0.7')
+  await map.backup(join(folder, 'm.backup'))
 }
 
 /** Writes a store, a CRDT and the embedded strong store where a data directory keeps them. */

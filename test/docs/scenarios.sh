@@ -123,8 +123,22 @@ test_alertmanager() {
 test_backups() {
   hearsay agent --store inventory
   hearsay store set stock/apples 12 --store inventory
-  block backups.md
+  block backups.md 'store backup'
   await 12 hearsay store get stock/apples --store inventory
+}
+
+test_map_backups() {
+  hearsay agent --bind 127.0.0.1:7946
+  ln -s "$PROJECT/packages/hearsay" node_modules
+  cat > app.mjs <<'END'
+import { createNode } from 'hearsay'
+import { shardedMap } from 'hearsay/plugins'
+const node = await createNode({ name: 'app', bind: '127.0.0.1:0', join: '127.0.0.1:7946', plugins: [shardedMap()] })
+await node.shardedMap('sessions').set('asha', 1).then(() => console.log('filled'))
+END
+  serve filled node app.mjs
+  block backups.md 'map backup'
+  printed 'keys.*1' 'skipped.*1'
 }
 
 test_demo() {

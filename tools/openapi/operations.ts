@@ -91,6 +91,8 @@ export const OPERATIONS: Readonly<Record<string, readonly Operation[]>> = {
     ['GET map', 'MapValueResponse', 'Read a key', { query: map.mapKeyQuery }],
     ['PUT map', 'MapSetResponse', 'Write a key', { body: map.mapSetBody }],
     ['DELETE map', 'MapDeleteResponse', 'Delete a key', { query: map.mapKeyQuery }],
+    ['GET map/backup', 'bytes', 'Download the backup of a sharded map', { query: store.mapBackupQuery }],
+    ['POST map/restore', 'RestoreLine', 'Restore a sharded map', { query: store.mapRestoreQuery, body: 'bytes' }],
   ],
   Keys: [
     ['GET keys', 'KeysResponse', 'List the encryption keys of all members', { query: node.keysQuery }],

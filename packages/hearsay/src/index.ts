@@ -131,7 +131,7 @@ export type {
   RestoreChange,
   RestoreOptions,
   RestoreResult,
-} from './features/store/backup-api.ts'
+} from './features/backup/index.ts'
 export type { ReplicatedStore } from './features/store/replicated-store.ts'
 export type {
   ComparisonInfo,

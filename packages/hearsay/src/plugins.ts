@@ -97,6 +97,8 @@ export type {
   ShardedMapEntry,
   ShardedMapEvents,
   ShardedMapOptions,
+  ShardedMapRestoreOptions,
+  ShardedMapRestoreResult,
   ShardedMapScanOptions,
   ShardedMapSetOptions,
 } from './features/sharded-map/api.ts'

@@ -12,11 +12,16 @@ import { readKeyringFile } from './features/keys/keyring-file.ts'
 import { PARTITION_DEFAULTS } from './features/partition/protocol/options.ts'
 import { REPUTATION_DEFAULTS } from './features/reputation/protocol/options.ts'
 import { SHARD_COUNT } from './core/placement.ts'
-import type { BackupResult } from './features/store/backup-api.ts'
-import { writeBackupFile } from './features/store/backup-file.ts'
-import { BackupDecoder } from './features/store/backup-format.ts'
+import {
+  BackupDecoder,
+  type BackupKind,
+  type BackupRecord,
+  type BackupResult,
+  writeBackupFile,
+} from './features/backup/index.ts'
+import { MAP_BACKUP } from './features/sharded-map/backup-records.ts'
 import { STORE_DEFAULTS } from './features/store/protocol/replica/options.ts'
-import { hasValue } from './features/store/protocol/replica/record.ts'
+import { STORE_BACKUP } from './features/store/index.ts'
 import type { OpenStoreOptions } from './features/store/store-api.ts'
 import { validateStoreOptions } from './features/store/validate-options.ts'
 import { MAX_PAYLOAD_BYTES } from './features/topics/protocol/messages.ts'
@@ -49,12 +54,16 @@ export { describeRings, type RingDescription, type RingParticipant } from './fea
 export { shardOf } from './core/placement.ts'
 export { compileExpression } from './features/serf/re2.ts'
 export { ExpressionBudget } from './features/serf/expression-budget.ts'
+export type { MapRecord } from './features/sharded-map/backup-records.ts'
+export { type ImportClock, type ImportedKey, type ImportKind, MapImport } from './features/sharded-map/map-import.ts'
 export {
+  backUpMap,
   deleteMapKey,
   findMap,
   holdersOf,
   type MapValue,
   readMapKey,
+  restoreMap,
   scanMap,
   writeMapKey,
 } from './features/sharded-map/inspect.ts'
@@ -196,11 +205,11 @@ export function findKeyring(
 }
 
 /**
- * Saves a store backup from a stream. The backup is verified as it arrives, and gets its final file name only if it is
+ * Saves the backup of a store or a map from a stream. The backup is verified as it arrives, and gets its final file name only if it is
  * complete.
  *
- * @param options - `force` allows an empty backup to replace a non-empty one. `onProgress` receives a fraction from 0
- *   to 1.
+ * @param options - `noun` says what was backed up. `force` allows an empty backup to replace a non-empty one.
+ *   `onProgress` receives a fraction from 0 to 1.
  * @throws {HearsayError} `ERR_CORRUPT`, `ERR_REFUSED`, `ERR_DISK_FULL` or `ERR_FILE`.
  * @example
  * const chunks: Uint8Array[] = []
@@ -210,26 +219,39 @@ export function findKeyring(
 export function saveBackup(
   path: string,
   source: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
-  { force, onProgress }: { readonly force?: boolean | undefined; readonly onProgress?: (done: number) => void } = {},
-): Promise<BackupResult & { store: string }> {
+  {
+    noun = 'store',
+    force,
+    onProgress,
+  }: {
+    readonly noun?: 'store' | 'map'
+    readonly force?: boolean | undefined
+    readonly onProgress?: (done: number) => void
+  } = {},
+): Promise<BackupResult & { name: string }> {
+  const kind: BackupKind<unknown, BackupRecord> = noun === 'store' ? STORE_BACKUP : MAP_BACKUP
   const chunks = (async function* () {
     yield* source
   })()
-  return writeBackupFile(NODE_FILES, { path, id: randomInt(2 ** 32), force }, async (write) => {
+  return writeBackupFile(kind, NODE_FILES, { path, id: randomInt(2 ** 32), force }, async (write) => {
     const counts = { keys: 0, tombstones: 0, bytes: 0 }
-    const decoder = new BackupDecoder(async () => {
-      const next = await chunks.next()
-      if (next.done === true) return undefined
-      counts.bytes += next.value.length
-      await write(next.value)
-      return next.value
-    }, `the backup for ${path}`)
-    const { store, expectedRecords } = await decoder.header()
+    const decoder = new BackupDecoder(
+      kind,
+      async () => {
+        const next = await chunks.next()
+        if (next.done === true) return undefined
+        counts.bytes += next.value.length
+        await write(next.value)
+        return next.value
+      },
+      `the backup for ${path}`,
+    )
+    const { name, expectedRecords } = await decoder.header()
     for (let page = await decoder.page(); page !== undefined; page = await decoder.page()) {
-      for (const record of page) counts[hasValue(record) ? 'keys' : 'tombstones']++
+      for (const record of page) counts[kind.hasValue(record) ? 'keys' : 'tombstones']++
       onProgress?.((counts.keys + counts.tombstones) / Math.max(1, expectedRecords))
     }
-    return { store, ...counts }
+    return { name, ...counts }
   }).finally(() => chunks.return(undefined))
 }
 

@@ -94,6 +94,7 @@ export const KINDS: Readonly<Record<string, Kind>> = {
   },
   'hearsay.map.key': { roles: LAN, trigger: get('hearsay/map?name=m&key=k') },
   'hearsay.map.codec': { roles: LAN, trigger: get('hearsay/map?name=m&key=k') },
+  'hearsay.map.restore': { roles: LAN, trigger: get('hearsay/map/backup?name=m') },
   'hearsay.map.scan': { roles: LAN, trigger: get('hearsay/map/keys?name=m') },
   'hearsay.agent.kv': { roles: LAN, trigger: async (scene) => scene.changeTags() },
   'hearsay.strong-store': {

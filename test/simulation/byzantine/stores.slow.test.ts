@@ -1,6 +1,7 @@
 import { encodeUtf8 } from 'hearsay-common'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { BackupEncoder } from '../../../packages/hearsay/src/features/store/backup-format.ts'
+import { BackupEncoder } from '../../../packages/hearsay/src/features/backup/index.ts'
+import { STORE_BACKUP } from '../../../packages/hearsay/src/features/store/index.ts'
 import {
   decodeRecord,
   type EncodedRecord,
@@ -396,9 +397,9 @@ describe('folders and backups in strict mode', () => {
     const a = await source.start('a', { durable })
     const x = await target.start('x')
     await a.store.set('k', 'v')
-    const encoder = new BackupEncoder()
+    const encoder = new BackupEncoder(STORE_BACKUP)
     const history = { settled: new Uint8Array(0), recent: new Uint8Array(0) }
-    const header = encoder.header({ store: 's', createdAt: 0, expectedRecords: 1, history })
+    const header = encoder.header({ name: 's', createdAt: 0, expectedRecords: 1, details: history })
     const forged = [header, encoder.page([tampered(durable.get('k') as Uint8Array)]), encoder.trailer()]
     await expect(target.net.settle(x.store.restore(() => forged))).rejects.toMatchObject({ code: 'ERR_CORRUPT' })
     expect(contents(x)).toEqual({})

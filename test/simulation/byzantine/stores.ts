@@ -14,7 +14,7 @@ import { toService } from '../../../packages/hearsay/src/features/catalog/record
 import { store, type StoreApi } from '../../../packages/hearsay/src/features/store/index.ts'
 import { storeWireId } from '../../../packages/hearsay/src/features/store/protocol/multiplexed-store.ts'
 import { STORE_PROTOCOL } from '../../../packages/hearsay/src/features/store/protocol/protocol.ts'
-import { withChecksum } from '../../../packages/hearsay/src/features/store/protocol/replica/checksum.ts'
+import { withChecksum } from '../../../packages/hearsay/src/core/record-checksum.ts'
 import {
   STORE_TAGS,
   type StoreMessage,

@@ -355,20 +355,20 @@ export class AgentClient {
   }
 
   /** Yields the chunks of a backup. */
-  async *backUpStore(query: Query, signal: AbortSignal): AsyncGenerator<Uint8Array> {
-    const response = await this.#send('GET', withQuery('store/backup', query), undefined, signal)
+  async *backUp(noun: 'store' | 'map', query: Query, signal: AbortSignal): AsyncGenerator<Uint8Array> {
+    const response = await this.#send('GET', withQuery(`${noun}/backup`, query), undefined, signal)
     try {
       yield* response as AsyncIterable<Uint8Array>
     } catch (cause) {
       if (signal.aborted) throw signal.reason
-      const advice = 'check "hearsay status" for a corrupt record'
+      const advice = noun === 'store' ? 'check "hearsay status" for a corrupt record' : 'run "hearsay doctor"'
       throw new CliError(EXIT.failed, `the agent on ${this.address} did not finish the backup: ${advice}`, { cause })
     }
   }
 
   /** Uploads a backup to restore. Yields progress updates, and then the result. */
-  restoreStore(query: Query, backup: Upload): AsyncGenerator<RestoreLine> {
-    return this.#stream(withQuery('store/restore', query), { method: 'POST', body: backup })
+  restore(noun: 'store' | 'map', query: Query, backup: Upload, signal: AbortSignal): AsyncGenerator<RestoreLine> {
+    return this.#stream(withQuery(`${noun}/restore`, query), { method: 'POST', body: backup, signal })
   }
 
   /** Yields the quarantined entries that are selected. */

@@ -26,10 +26,11 @@ export interface ClientAccess {
 
 /** A binary request body. */
 export class Upload {
-  readonly bytes: number
+  /** Undefined if the length is not known in advance. */
+  readonly bytes: number | undefined
   readonly chunks: AsyncIterable<Uint8Array>
 
-  constructor(bytes: number, chunks: AsyncIterable<Uint8Array>) {
+  constructor(bytes: number | undefined, chunks: AsyncIterable<Uint8Array>) {
     this.bytes = bytes
     this.chunks = chunks
   }
@@ -147,7 +148,9 @@ export class AgentConnection {
 
 function bodyHeaders(body: unknown): object {
   const bytes = body instanceof Upload ? body.bytes : body instanceof Uint8Array ? body.length : undefined
-  if (bytes !== undefined) return { 'content-type': 'application/octet-stream', 'content-length': bytes }
+  const binary = { 'content-type': 'application/octet-stream' }
+  if (bytes !== undefined) return { ...binary, 'content-length': bytes }
+  if (body instanceof Upload) return binary
   return body === undefined ? {} : { 'content-type': 'application/json' }
 }
 

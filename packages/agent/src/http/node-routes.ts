@@ -57,6 +57,7 @@ import { addRingRoutes } from './ring-routes.ts'
 import { singleFlight } from './single-flight.ts'
 import { stableTraces } from './stable-traces.ts'
 import type { StatusResponse } from './status-response.ts'
+import { addMapBackupRoutes } from './map-backup-routes.ts'
 import { addStoreRecoveryRoutes } from './store-recovery-routes.ts'
 import { addStoreRoutes } from './store-routes.ts'
 import { sendTopic } from './topic-lines.ts'
@@ -122,6 +123,7 @@ export function addNodeRoutes(http: FastifyInstance, agent: RouteTarget): void {
   addDnsRoutes(http, agent.dns)
   addStoreRoutes(http, agent.node, agent.stores)
   addStoreRecoveryRoutes(http, agent.node, agent.stores)
+  addMapBackupRoutes(http, agent.node, () => agent.stores.uploadFolder)
   addAlertmanagerRoutes(http, agent.node)
   addControlRoutes(http, agent)
   void http.register(async (scope) => (await import('../browse/routes.ts')).addBrowseRoutes(scope, agent))

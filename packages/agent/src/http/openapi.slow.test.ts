@@ -186,6 +186,7 @@ async function callRingRoutes(): Promise<void> {
   await node.shardedMap('users').set('k', 1)
   await node.ring('carts', { handle: () => '' }).ready()
   await agent.node.join(node.address)
+  await call(agent, 'POST map/restore?name=users', await call(agent, 'GET map/backup?name=users'))
   for (const path of ['rings', 'ring?name=carts', 'ring/owners?name=carts&key=k']) await call(agent, `GET ${path}`)
   for (const path of ['maps', 'map/keys?name=users&limit=1', 'map/entries?name=users']) await call(agent, `GET ${path}`)
   await call(agent, 'PUT map', { name: 'users', key: 'k', payload: '2', ttlMs: 60_000, if: 'present' })

@@ -57,18 +57,31 @@ export const backupQuery: v.GenericSchema<unknown, StoreSelector & { force?: boo
   force: flagText,
 })
 
-/** `POST store/restore`. */
-export const restoreQuery: v.GenericSchema<
-  unknown,
-  StoreSelector & KeyParameters & Pick<RestoreOptions, 'mode' | 'prefix' | 'fromStore' | 'dryRun'>
-> = v.strictObject({
-  store,
+const restoreFields = {
   mode: v.optional(v.picklist(['merge', 'overwrite'])),
   prefix: v.optional(text),
   key: repeatedText,
-  fromStore: store,
   dryRun: flagText,
+}
+type RestoreParameters = KeyParameters & Pick<RestoreOptions, 'mode' | 'prefix' | 'dryRun'>
+
+/** `POST store/restore`. */
+export const restoreQuery: v.GenericSchema<
+  unknown,
+  StoreSelector & RestoreParameters & Pick<RestoreOptions, 'fromStore'>
+> = v.strictObject({ store, ...restoreFields, fromStore: store })
+
+/** `GET map/backup`. */
+export const mapBackupQuery: v.GenericSchema<unknown, { name: string; force?: boolean | undefined }> = v.strictObject({
+  name: text,
+  force: flagText,
 })
+
+/** `POST map/restore`. */
+export const mapRestoreQuery: v.GenericSchema<
+  unknown,
+  RestoreParameters & { name: string; fromMap?: string | undefined }
+> = v.strictObject({ name: text, ...restoreFields, fromMap: v.optional(text) })
 
 /** `POST store/accept-data-loss`. */
 export const dataLossBody: v.GenericSchema<unknown, StoreSelector> = v.strictObject({ store })

@@ -1,17 +1,14 @@
-import { once } from 'node:events'
-import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
-import type { BackupProgress, ReplicatedStore, RestoreChange } from 'hearsay'
+import type { FastifyInstance } from 'fastify'
+import type { ReplicatedStore } from 'hearsay'
 import type { AgentStores } from '../agent-stores.ts'
 import type { AgentNode } from '../options.ts'
-import { LineStream, sendLines } from './line-stream.ts'
+import { addUploadRoute, receiveBackup, rethrowRestoreError, sendBackup } from './backup-streams.ts'
+import { sendLines } from './line-stream.ts'
 import { RequestError } from './request-error.ts'
 import { SCHEMA } from './responses.ts'
 import { backupQuery, dataLossBody, quarantineBody, quarantineQuery, restoreQuery } from './store-bodies.ts'
-import { type DataLossResponse, type QuarantineResponse, type RestoreLine, toEntryLines } from './store-responses.ts'
-import { withUpload } from './upload.ts'
+import { type DataLossResponse, type QuarantineResponse, toEntryLines } from './store-responses.ts'
 import { validate } from './validate.ts'
-
-const BACKUP_TYPE = 'application/octet-stream'
 
 /**
  * Adds the routes for store backups and quarantined keys. A backup is always sent as an HTTP body, so clients cannot
@@ -22,14 +19,17 @@ export function addStoreRecoveryRoutes(http: FastifyInstance, node: AgentNode, s
     const { store, force = false } = validate(backupQuery, request.query)
     return stores.useExisting(store, async (open) => {
       if (!force) await waitForSync(node, open)
-      return sendBackup(open, force, reply)
+      return sendBackup(reply, (write, signal) => open.backup(write, { force, signal }))
     })
   })
-  void http.register((scope, _options, done) => {
-    scope.removeAllContentTypeParsers()
-    scope.addContentTypeParser(BACKUP_TYPE, (_request, _body, parsed) => parsed(null))
-    scope.post('/v1/hearsay/store/restore', (request, reply) => restore(stores, request, reply))
-    done()
+  addUploadRoute(http, '/v1/hearsay/store/restore', async (request, reply) => {
+    const { store: name, key: keys, ...query } = validate(restoreQuery, request.query)
+    return receiveBackup(reply, { folder: stores.uploadFolder, dryRun: query.dryRun }, (read, options) =>
+      stores.use(name, async (store) => {
+        if (query.dryRun !== true) await stores.assertMayWrite(store)
+        return store.restore(read, { ...query, keys, ...options }).catch(rethrowRestoreError)
+      }),
+    )
   })
   http.post('/v1/hearsay/store/accept-data-loss', (request): Promise<DataLossResponse> => {
     const { store = stores.defaultName } = validate(dataLossBody, request.body)
@@ -55,36 +55,6 @@ export function addStoreRecoveryRoutes(http: FastifyInstance, node: AgentNode, s
     })
 }
 
-/** Aborts when the connection closes. */
-function closeSignal({ raw }: FastifyReply): AbortSignal {
-  const closed = new AbortController()
-  if (raw.destroyed) closed.abort()
-  raw.once('close', () => closed.abort())
-  return closed.signal
-}
-
-/**
- * Streams a backup. If it fails before the first chunk, the client gets an error status. A later failure truncates the
- * response.
- */
-async function sendBackup(store: ReplicatedStore, force: boolean, reply: FastifyReply): Promise<FastifyReply> {
-  const signal = closeSignal(reply)
-  const { raw } = reply
-  const write = (chunk: Uint8Array): unknown => {
-    if (!raw.headersSent)
-      reply.hijack().raw.writeHead(200, { 'content-type': BACKUP_TYPE, 'cache-control': 'no-store' })
-    return raw.write(chunk) || once(raw, 'drain', { signal })
-  }
-  try {
-    await store.backup(write, { force, signal })
-    raw.end()
-  } catch (error) {
-    if (!raw.headersSent) throw error
-    raw.destroy()
-  }
-  return reply
-}
-
 /** How long a backup waits for a replica's first sync, in milliseconds. */
 const SYNC_TIMEOUT_MS = 30_000
 
@@ -95,47 +65,4 @@ async function waitForSync(node: AgentNode, store: ReplicatedStore): Promise<voi
   const hasPeers = node.stores().some(({ name, peers }) => name === store.name && peers.length > 0)
   if (hasPeers && store.syncedAt === undefined)
     await store.ready({ signal: AbortSignal.timeout(SYNC_TIMEOUT_MS) }).catch(() => {})
-}
-
-/**
- * Restores a backup. The backup is verified before the response starts, so that the HTTP status can still report an
- * invalid backup.
- */
-async function restore(stores: AgentStores, request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> {
-  const { store: name, key: keys, ...query } = validate(restoreQuery, request.query)
-  const signal = closeSignal(reply)
-  const response: { lines?: LineStream } = {}
-  const send = async (line: RestoreLine): Promise<void> => {
-    response.lines ??= new LineStream(reply)
-    if (line.type !== 'progress' || !response.lines.isFull) await response.lines.write(line)
-  }
-  const onChange = query.dryRun === true ? (change: RestoreChange) => send({ type: 'change', ...change }) : undefined
-  const onProgress = ({ phase, records, totalRecords }: BackupProgress): void => {
-    if (phase === 'restore') void send({ type: 'progress', records, totalRecords })
-  }
-  try {
-    const options = { ...query, keys, signal, onProgress, onChange }
-    const result = await withUpload(request.raw, stores.uploadFolder, (read) =>
-      stores.use(name, async (store) => {
-        if (query.dryRun !== true) await stores.assertMayWrite(store)
-        return store.restore(read, options).catch(rethrowRestoreError)
-      }),
-    )
-    void send({ type: 'done', ...result })
-  } catch (error) {
-    if (response.lines === undefined) throw error
-    const { code = 'ERR_INTERNAL', message } = error as NodeJS.ErrnoException
-    void send({ type: 'error', code, message })
-  }
-  response.lines?.end()
-  return reply
-}
-
-/**
- * Rethrows an error from a restore. `ERR_CORRUPT` becomes a "bad request" error, because here it means that the client
- * uploaded a corrupt backup.
- */
-function rethrowRestoreError(error: unknown): never {
-  const { code, message } = error as NodeJS.ErrnoException
-  throw code === 'ERR_CORRUPT' ? new RequestError(400, 'ERR_BAD_BACKUP', message) : error
 }

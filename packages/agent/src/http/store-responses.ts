@@ -70,8 +70,8 @@ export interface KeyDifferenceLine extends Pick<KeyDifference, 'key'> {
 }
 
 /**
- * One line of the response to `POST store/restore`. Only a dry run has `change` lines. The last line is `done` or
- * `error`.
+ * One line of the response to `POST store/restore` or `POST map/restore`. Only a dry run has `change` lines. The last
+ * line is `done` or `error`.
  */
 export type RestoreLine =
   | { readonly type: 'progress'; readonly records: number; readonly totalRecords: number }

@@ -189,6 +189,7 @@ const DESCRIPTION = {
 const ringNode = await net.createNode({ plugins: [ring(), shardedMap(), singleton()], name: 'owner' })
 const openRing = ringNode.ring('ring', { handle: () => {} })
 const openMap = ringNode.shardedMap('map')
+await net.settle(openMap.set('backed up', 1))
 const mailNode = await net.createNode({ plugins: [mailbox()], name: 'mail' })
 const mail = await mailNode.mailbox('mail', { replicas: 1 })
 await net.settle(mail.send('bob', 'hi', { id: 'id' }).then(() => mail.ack('bob', 'id')))
@@ -464,6 +465,11 @@ const API: readonly (readonly [string, object, Readonly<Record<string, readonly 
         CACHE_KEY,
         { valid: 1, invalid: [undefined, () => {}, HUGE] },
         options({ ttlMs: DURATION, if: { valid: 'absent', invalid: [...except('number'), 0, 3.5] } }),
+      ],
+      backup: [BACKUP, options({ signal: SIGNAL, onProgress: CALLBACK, force: FLAG })],
+      restore: [
+        { ...BACKUP, invalid: [...BACKUP.invalid, () => {}, () => ['text']] },
+        options({ mode: text('merge', 'all'), dryRun: FLAG, onChange: CALLBACK, fromMap: text(openMap.name, 'other') }),
       ],
       increment: [CACHE_KEY, number(1, Infinity), options({ ttlMs: DURATION })],
       expire: [CACHE_KEY, required(DURATION), WAIT],

@@ -1,5 +1,5 @@
 import { HearsayError, type NodeWarning } from 'hearsay-common'
-import type { Scheduler } from 'hearsay-common/io'
+import type { Host } from '../host/host.ts'
 import type { Logger } from './api.ts'
 import { RunningWork } from './running-work.ts'
 
@@ -79,8 +79,8 @@ export interface Lifecycle {
   /** What the user should do if work does not finish before the shutdown's deadline. */
   timeoutAdvice: string
   logger?: Logger | undefined
-  /** The node's timers, which may run in virtual time. */
-  timers?: (Scheduler & { now(): number }) | undefined
+  /** The node's host, whose timers may run in virtual time. */
+  timers?: Host | undefined
   /**
    * The shutdown steps that run before the HTTP servers close. These steps stop other members from sending requests to
    * this node.

@@ -10,13 +10,18 @@ import {
   fitKey,
   forEachEntry,
   GENERATION_MARK,
+  GRACE_MS,
   HASHED,
+  LONG_ID,
   MAX_TIMEOUT_MS,
   MAX_TTL_MS,
+  METADATA,
+  markOf,
   OPERATIONS,
   type OpenShardedMap,
   type Operation,
   reuseMarkOf,
+  sessionText,
   type ShardedMapSource,
   SLOW_MS,
   STORE_TIMEOUT,
@@ -89,20 +94,10 @@ const DISK_RETRY_MS = 5000
 /** The operation that marks a session as used, once a client has sent its cookie back. */
 const RETURNED = { type: OPERATIONS.renew, condition: CONDITIONS.present, ttlMs: Infinity, argument: 0, isUsed: true }
 /**
- * How long the key of an expired session stays in the map, so that a request that was already running can still save
- * the session. Because of this delay, the store can treat a missing key as a logout, and refuse to save the session. A
- * slow request therefore cannot undo a logout.
- */
-const GRACE_MS = 300_000
-/**
  * A change of `originalMaxAge` up to this size is ignored. express-session recomputes the value from two readings of
  * the clock, so it drifts slightly.
  */
 const DRIFT_MS = 100
-/** If a session's id is too long for a key, the key is a hash, and the stored session has its id in this property. */
-const LONG_ID = 'hearsay:id'
-/** The property in which `@fastify/session` 11.2 keeps a session's generation. */
-const METADATA = '__fastifySessionMetadata'
 const MAX_COOKIE_IDS = 4096
 const RULES = { ttlMs: numbers(1, MAX_TTL_MS), disableTouch: 'boolean', timeoutMs: STORE_TIMEOUT } as const
 
@@ -419,8 +414,7 @@ export class SessionStore extends Store {
     const prefix = expected === undefined ? undefined : `${markOf(id, expected)}{`
     const isEnded = expected !== undefined && (expiryOf(session) ?? Infinity) <= Date.now()
     const lifeMs = isEnded ? 0 : this.#lifetimeOf(session)
-    const json = JSON.stringify(key.startsWith(HASHED) ? { ...session, [LONG_ID]: id } : session)
-    const text = markOf(id, generationOf(session)) + json
+    const text = sessionText(key, id, session)
     // With `resave` in express-session or `rolling` in Fastify, every request saves its session, even if only `expires`
     // has changed. Such a save is turned into a renewal of the TTL.
     const mayRenew =
@@ -660,22 +654,6 @@ function nothing(): void {}
 
 function expiryOf({ cookie }: AnySession): number | undefined {
   return cookie?.expires ? new Date(cookie.expires).getTime() : undefined
-}
-
-/**
- * Returns the generation of a session. `@fastify/session` 11.2 keeps the id when it regenerates a session, and changes
- * only the generation.
- */
-function generationOf(session: AnySession): string | undefined {
-  return session[METADATA]?.generation
-}
-
-/**
- * Returns the prefix that records a session's generation before its JSON. The first generation equals the session's id,
- * and needs no prefix.
- */
-function markOf(id: string, generation: string = id): string {
-  return generation === id ? '' : GENERATION_MARK + encodeURIComponent(fitKey(generation))
 }
 
 /**

@@ -1,16 +1,14 @@
 import { errorMessage, HearsayError } from 'hearsay-common'
 import {
+  CACHE_TTL_MS,
   type CallOptions,
   CONDITIONS,
   MAX_TIMEOUT_MS,
-  MAX_TTL_MS,
   OPERATIONS,
   type OpenShardedMap,
   type Operation,
 } from '../../features/sharded-map/index.ts'
 
-/** A map never evicts an entry that has no TTL, so a cached value without one gets this TTL of over a century. */
-export const CACHE_TTL_MS: number = MAX_TTL_MS / 2
 /** Deletes a key. */
 export const DELETE: Operation = { type: OPERATIONS.delete, condition: CONDITIONS.always, ttlMs: Infinity }
 /** How long an adapter's operation may take by default. */

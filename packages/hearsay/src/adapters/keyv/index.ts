@@ -1,18 +1,20 @@
 /** hearsay/keyv: a storage adapter for Keyv 4, 5 and 6, and so for cache-manager and NestJS, without Redis. */
 import { badOption, checkOptions } from 'hearsay-common'
 import {
+  CACHE_TTL_MS,
   type CallOptions,
   fitKey,
-  fitPrefix,
   forEachEntry,
   HASHED,
+  keyvPrefix,
+  keyvValue,
   type OpenShardedMap,
   type ScannedEntry,
   type ShardedMapSource,
   STORE_TIMEOUT,
   StoreMap,
 } from '../../features/sharded-map/index.ts'
-import { CACHE_TTL_MS, DELETE, writeEntry } from '../key-value/write-entry.ts'
+import { DELETE, writeEntry } from '../key-value/write-entry.ts'
 
 /** Options for {@link KeyvStore}. */
 export interface KeyvStoreOptions {
@@ -90,7 +92,7 @@ export class KeyvStore {
     // separates their keys. Otherwise the prefix is the namespace, escaped so that no adapter's prefix starts with
     // another adapter's prefix.
     if (this.#isShared) this.#map.use(async (map) => map.warn('ERR_BAD_OPTION', SHARED)).catch(() => {})
-    else this.#prefix = `${fitPrefix(encodeURIComponent(namespace ?? ''))}::`
+    else this.#prefix = keyvPrefix(namespace ?? '')
   }
 
   /** Keyv listens for `error`. Before version 6, it would otherwise report a failed read as a miss, and say nothing. */
@@ -142,10 +144,8 @@ export class KeyvStore {
 
   #write(map: OpenShardedMap<unknown>, given: string | number, value: unknown, ttlMs: number): Promise<void> {
     const key = String(given)
-    const fitted = this.#fit(key)
-    const withKey = (): unknown => (typeof value === 'string' ? JSON.stringify([key, value]) : [key, value])
-    const write = { library: 'Keyv', name: this.#prefix + fitted, ttlMs, evicts: this.#evicts }
-    return writeEntry(map, { ...write, value: () => (fitted === key ? value : withKey()) }, this.#limits)
+    const write = { library: 'Keyv', name: this.#prefix + this.#fit(key), ttlMs, evicts: this.#evicts }
+    return writeEntry(map, { ...write, value: () => keyvValue(key, value) }, this.#limits)
   }
 
   async delete(key: string): Promise<boolean> {

@@ -1,5 +1,13 @@
 import type { CodecOption, Decoded } from '../../plugin-api/codec.ts'
 import type { Handle, HandleEvents } from '../../plugin-api/handle.ts'
+import type {
+  BackupOptions,
+  BackupReader,
+  BackupResult,
+  BackupWriter,
+  RestoreOptions,
+  RestoreResult,
+} from '../backup/index.ts'
 import type { QuorumApi } from '../quorum/index.ts'
 import type { RingOptions } from '../ring/index.ts'
 import type { RequestOptions } from '../rpc/index.ts'
@@ -145,12 +153,62 @@ export interface ShardedMap<T = unknown> extends Handle<ShardedMapEvents> {
    * @throws {HearsayError} `ERR_UNAVAILABLE` if some keys are only on the disks of members that are down.
    */
   clear(options?: ShardedMapScanOptions): Promise<void>
+  /**
+   * Backs up all keys with their TTLs, while the map keeps serving. The backup has every key that was acknowledged before
+   * the call and has not changed since, even if members join, leave or crash meanwhile.
+   *
+   * @param target - The path of a file, which is replaced only by a complete backup, or a function that gets the chunks.
+   * @throws {HearsayError} `ERR_UNAVAILABLE` if some keys are only on members that are down; `ERR_REFUSED` if an empty
+   *   backup would replace one with keys; `ERR_FILE`; `ERR_DISK_FULL`; `ERR_TIMEOUT`; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @example
+   * const node = await createNode({ plugins: [shardedMap()] })
+   * const { keys } = await node.shardedMap('sessions').backup('sessions.backup')
+   */
+  backup(target: string | BackupWriter, options?: BackupOptions): Promise<BackupResult>
+  /**
+   * Verifies a backup, and then adds the keys that the map has lost. Keys expire at their original time. A key that was
+   * changed or deleted since the backup stays so, unless `mode` is `'overwrite'`. A session stays so in both modes. The
+   * writing is not atomic: run an interrupted restore again.
+   *
+   * @param source - The path of a file, or a function that returns the chunks. It is read twice.
+   * @throws {HearsayError} Before anything changes: `ERR_CORRUPT`; `ERR_BAD_OPTION` for the backup of a store, another
+   *   map or another codec; `ERR_NO_SUCH_KEY`; `ERR_NO_SUCH_FILE`; `ERR_UNSUPPORTED`. Later: `ERR_STORE_FULL` once the
+   *   keys that fit are written; `ERR_UNAVAILABLE`; `ERR_FILE`; `ERR_TIMEOUT`; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @example
+   * const node = await createNode({ plugins: [shardedMap()] })
+   * const plans = node.shardedMap('plans')
+   * await plans.set('asha', 'team')
+   * await plans.backup('plans.backup')
+   * await plans.restore('plans.backup', { mode: 'overwrite', keys: ['asha'] })
+   */
+  restore(source: string | BackupReader, options?: ShardedMapRestoreOptions): Promise<ShardedMapRestoreResult>
 }
 
 /** Options for `keys()`, `entries()`, `size()` and `clear()`. `timeoutMs` applies to each page of about 256 KiB. */
 export interface ShardedMapScanOptions extends RequestOptions {
   /** Selects the keys that start with this text. The owners filter their keys, and have to look at all of them. */
   readonly prefix?: string | undefined
+}
+
+/** Options for `restore()` on a sharded map. */
+export interface ShardedMapRestoreOptions extends Omit<RestoreOptions, 'fromStore' | 'mode'> {
+  /**
+   * `'merge'` (the default) only adds the keys that the map has lost. `'overwrite'` also undoes the changes and deletions
+   * since the backup, except those of sessions.
+   */
+  readonly mode?: 'merge' | 'overwrite' | undefined
+  /** The name of the map that was backed up. Default: the name of this map. */
+  readonly fromMap?: string | undefined
+}
+
+/** The outcome of `restore()` on a sharded map. Each selected record counts in `restored`, `deleted` or `skipped`. */
+export interface ShardedMapRestoreResult extends Pick<RestoreResult, 'restored' | 'createdAt'> {
+  /** The number of sessions that were ended, because the backup has their logout. */
+  readonly deleted: number
+  /** The number of records that changed no value: they have expired, are already there, or are superseded. */
+  readonly skipped: number
+  /** How many of the skipped keys were changed, deleted or evicted since the backup. */
+  readonly superseded: number
 }
 
 /** Options for `set()` on a sharded map. */

@@ -20,6 +20,8 @@ import { REPLICATION_EVENTS, REPLICATION_PROTOCOL } from './protocol/protocol.ts
 import { ReplicationLayer } from './protocol/replication-layer.ts'
 import type { Reply } from './protocol/requests.ts'
 import { shardOf } from './protocol/shards.ts'
+import { serveRestore } from './restore-service.ts'
+import { RESTORE_METHOD, readRestore } from './restore-wire.ts'
 import { readScan } from './scan.ts'
 import { serveScan } from './scan-service.ts'
 import { OpenShardedMap } from './sharded-map.ts'
@@ -31,6 +33,7 @@ export type { Sum } from './count.ts'
 export { USES } from './protocol/shard-copy.ts'
 export type { ScannedEntry } from './scan.ts'
 export type { OpenShardedMap } from './sharded-map.ts'
+export * from './stored-forms.ts'
 export * from './stores.ts'
 export { CONDITIONS, COUNTS, GENERATION_MARK, MAX_TTL_MS, OPERATIONS, type Operation, reuseMarkOf } from './wire.ts'
 
@@ -112,6 +115,11 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
         const reader = new ByteReader(payload)
         const service = maps.get(reader.text('a map name'))?.service
         return service === undefined ? NOTHING : convert(service, reader)
+      })
+      calls.handle(RESTORE_METHOD, (payload, { from }) => {
+        const reader = new ByteReader(payload)
+        const map = maps.get(reader.text('a map name'))
+        return map === undefined ? NOTHING : serveRestore(map.holder, map.service, readRestore(reader), from)
       })
       calls.handle(KEY_METHOD, async (payload, { from }) => {
         const reader = new ByteReader(payload)

@@ -1,10 +1,13 @@
 import { ByteReader, checkOptions, decodeUtf8, HearsayError } from 'hearsay-common'
 import { candidate, type Placement } from '../../core/placement.ts'
+import type { Host } from '../../host/host.ts'
 import type { BaseNode } from '../../node/base-node.ts'
-import { type Lifecycle, lifecycleOf } from '../../node/leave.ts'
+import { lifecycleOf } from '../../node/leave.ts'
+import type { BackupOptions, BackupReader, BackupResult, BackupWriter } from '../backup/index.ts'
 import { checkKey, describeRings, MAP_PREFIX, type RingDescription, writerFor } from '../ring/index.ts'
 import type { RpcApi } from '../rpc/index.ts'
-import type { ShardedMapSetOptions } from './api.ts'
+import type { ShardedMapRestoreOptions, ShardedMapRestoreResult, ShardedMapSetOptions } from './api.ts'
+import { type MapAccess, restoreMapBackup, writeMapBackup } from './map-backup.ts'
 import { tooLarge } from './memory.ts'
 import { MAX_COPIED_BYTES } from './protocol/shard-copy.ts'
 import { shardOf } from './protocol/shards.ts'
@@ -174,10 +177,52 @@ export async function* scanMap(
   for await (const { entries } of scanPages(route, options.values ? SCANS.entries : SCANS.keys, options)) yield entries
 }
 
+/**
+ * Like `map.backup()`, for a sharded map that this node has not opened.
+ *
+ * @example
+ * const node = await createNode({ plugins: [shardedMap()] })
+ * await node.shardedMap('plans').set('asha', 'team')
+ * await backUpMap(node, 'plans', 'plans.backup', {})
+ */
+export function backUpMap(
+  node: BaseNode & RpcApi,
+  name: string,
+  target: string | BackupWriter,
+  options: BackupOptions,
+): Promise<BackupResult> {
+  return writeMapBackup(accessTo(node, name), target, options)
+}
+
+/**
+ * Like `map.restore()`, for a sharded map that this node has not opened.
+ *
+ * @example
+ * const node = await createNode({ plugins: [shardedMap()] })
+ * await node.shardedMap('plans').ready()
+ * await restoreMap(node, 'plans', 'plans.backup', { dryRun: true })
+ */
+export function restoreMap(
+  node: BaseNode & RpcApi,
+  name: string,
+  source: string | BackupReader,
+  options: ShardedMapRestoreOptions,
+): Promise<ShardedMapRestoreResult> {
+  return restoreMapBackup(accessTo(node, name), source, options)
+}
+
+function accessTo(node: BaseNode & RpcApi, name: string): MapAccess {
+  return { name, host: hostOf(node), owner: node, route: async () => routeTo(node, await findMap(node, name)) }
+}
+
+function hostOf(node: BaseNode): Host {
+  return lifecycleOf(node).timers as Host
+}
+
 /** Reaches a map's owners from outside its ring. Each pause ends by asking the members for the ring again. */
 function routeTo(node: BaseNode & RpcApi, { name, placement }: RingDescription): ScanRoute {
   if (!name.startsWith(MAP_PREFIX)) throw new HearsayError('ERR_BAD_OPTION', `ring "${name}" is not a sharded map`)
-  const host = lifecycleOf(node).timers as NonNullable<Lifecycle['timers']>
+  const host = hostOf(node)
   let latest: Placement | undefined = placement
   return {
     map: name.slice(MAP_PREFIX.length),

@@ -267,7 +267,7 @@ export class MapService {
             : this.#apply(operation, entry, stamp, now)
         if (writer.length + outcome.response.length > MAX_RESULT_BYTES - 8) break
         if ('entry' in outcome) {
-          if (!isLazyBatch) this.#assertStorable(shard)
+          if (!isLazyBatch) this.assertStorable(shard)
           const refusal =
             outcome.entry?.use === USES.count || (type === OPERATIONS.count && outcome.entry?.isTombstone !== false)
               ? undefined
@@ -340,7 +340,7 @@ export class MapService {
    * Refuses a write that could not commit, because the disk of a holder has failed, and no other host can take over.
    * @throws {HearsayError} `ERR_FILE`
    */
-  #assertStorable(shard: LocalShard): void {
+  assertStorable(shard: LocalShard): void {
     const failed = this.#shards.failedDiskOf(shard)
     if (failed === undefined) return
     const problem = `${this.subject} cannot store a write, because the disk of ${failed} is full or broken`

@@ -82,7 +82,8 @@ class PageBuilder {
 
   #list(shard: LocalShard): void {
     const into = this.#entries
-    const hasValues = this.#request.kind === SCANS.entries
+    const isBackup = this.#request.kind === SCANS.backup
+    const hasValues = this.#request.kind === SCANS.entries || isBackup
     const matches = this.#matches(shard)
     // Only a shard that is larger than a page is cut. Its keys are sorted, so that any owner can continue after the last.
     const mayCut = shard.copy.bytes > PAGE_BYTES
@@ -97,6 +98,10 @@ class PageBuilder {
       into.integer(entry.length)
       if (!hasValues) continue
       into.integer(entry.version)
+      if (isBackup) {
+        into.integer(shard.copy.origin)
+        into.integer(Number(entry.isFinal))
+      }
       entry.writeValue(into)
     }
   }
@@ -116,13 +121,14 @@ class PageBuilder {
 
   /** Returns the entries of a shard that the request wants, as `get()` would see them. */
   #matches(shard: LocalShard): (readonly [string, Entry])[] {
-    const { prefix } = this.#request
+    const { kind, prefix } = this.#request
     const after = this.#finished === 0 ? this.#request.after : undefined
     const matches: (readonly [string, Entry])[] = []
     for (const pair of shard.acknowledgedEntries()) {
       const { 0: key, 1: entry } = pair
       this.#visits++
-      if (entry.isTombstone || entry.expiresAt <= this.#now || !key.startsWith(prefix)) continue
+      const isWanted = !entry.isTombstone || (entry.isFinal && kind === SCANS.backup)
+      if (!isWanted || entry.expiresAt <= this.#now || !key.startsWith(prefix)) continue
       if (after === undefined || key > after) matches.push(pair)
     }
     return matches

@@ -24,6 +24,9 @@ export interface ScannedEntry {
   readonly ttlMs: number
   /** The eviction class: 0 for never, 1 or 2 for a session or a cached value that is unread or read, 3 for a count. */
   readonly use: number
+  /** Only for a backup: the `origin` of the key's shard, and whether the entry is the tombstone of a logout. */
+  readonly origin: number
+  readonly isLogout: boolean
 }
 
 /** The options of a scan. `timeoutMs` applies to each page. */
@@ -138,7 +141,7 @@ function encodeScan(map: string, { kind, prefix, isStrict, needsMerge, after, sh
 /** @throws {DecodeError} */
 export function readScan(from: ByteReader): ScanRequest {
   const flag = (): boolean => from.integer('a flag', 0, 1) === 1
-  const kind = from.integer('a kind of scan', SCANS.keys, SCANS.clear)
+  const kind = from.integer('a kind of scan', SCANS.keys, SCANS.backup)
   const isStrict = flag()
   const needsMerge = flag()
   const after = flag() ? readKey(from) : undefined
@@ -158,7 +161,8 @@ function readPage(from: ByteReader, kind: number, shards: readonly number[], rem
   const count = from.integer('the number of keys')
   const finished = from.integer('the number of shards', 0, shards.length)
   const isCut = from.integer('a flag', Number(finished === 0), Number(finished < shards.length)) === 1
-  const hasValues = kind === SCANS.entries
+  const isBackup = kind === SCANS.backup
+  const hasValues = kind === SCANS.entries || isBackup
   const entries: ScannedEntry[] = []
   while (!from.isAtEnd) {
     const key = readKey(from)
@@ -166,7 +170,18 @@ function readPage(from: ByteReader, kind: number, shards: readonly number[], rem
     const use = from.integer('a use', 0, USES.count)
     const size = from.integer('the length of a value', 0, MAX_COPIED_BYTES)
     const version = hasValues ? from.integer('a version') : 0
-    entries.push({ key, value: hasValues ? from.raw('a value', size) : NOTHING, version, size, ttlMs, use })
+    const origin = isBackup ? from.integer('an origin') : 0
+    const isLogout = isBackup && from.integer('a flag', 0, 1) === 1
+    entries.push({
+      key,
+      value: hasValues ? from.raw('a value', size) : NOTHING,
+      version,
+      size,
+      ttlMs,
+      use,
+      origin,
+      isLogout,
+    })
   }
   if (isCut) {
     const id = shards[finished] as number

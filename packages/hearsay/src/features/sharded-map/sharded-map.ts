@@ -19,12 +19,15 @@ import { graceOf } from '../../node/startup/protocol/env.ts'
 import { encodeValue } from '../../plugin-api/codec.ts'
 import type { Context } from '../../plugin-api/context.ts'
 import { Handle } from '../../plugin-api/handle.ts'
+import type { BackupOptions, BackupReader, BackupResult, BackupWriter } from '../backup/index.ts'
 import { checkKey, DEFAULT_TIMEOUT_MS, emptyRing } from '../ring/index.ts'
 import type { RequestOptions } from '../rpc/index.ts'
 import type {
   ShardedMap,
   ShardedMapEntry,
   ShardedMapEvents,
+  ShardedMapRestoreOptions,
+  ShardedMapRestoreResult,
   ShardedMapScanOptions,
   ShardedMapSetOptions,
 } from './api.ts'
@@ -33,6 +36,7 @@ import type { Connections } from './connections.ts'
 import { readSum, type Sum } from './count.ts'
 import { type CountLimits, Counters } from './counters.ts'
 import type { Holder } from './holder.ts'
+import { type MapAccess, restoreMapBackup, writeMapBackup } from './map-backup.ts'
 import type { MapService } from './map-service.ts'
 import { tooLarge } from './memory.ts'
 import { MAX_COPIED_BYTES, USES } from './protocol/shard-copy.ts'
@@ -257,6 +261,17 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     this.holder.problems.assertComplete()
   }
 
+  backup(target: string | BackupWriter, options: BackupOptions = NO_OPTIONS): Promise<BackupResult> {
+    return writeMapBackup(this.#access, target, options)
+  }
+
+  restore(
+    source: string | BackupReader,
+    options: ShardedMapRestoreOptions = NO_OPTIONS,
+  ): Promise<ShardedMapRestoreResult> {
+    return restoreMapBackup(this.#access, source, options)
+  }
+
   protected override readyCheck(): ReadyCheck {
     return {
       catchUp: (signal) => this.holder.ready({ signal, timeoutMs: Infinity }),
@@ -303,8 +318,16 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     return this.#client.run(key, operationOf(type, options, argument), options)
   }
 
-  /** Starts once this node's earlier operations have ended, so that the scan includes them. */
   async *#pages(kind: number, options: ScanOptions): AsyncGenerator<ScanPage, void> {
+    yield* scanPages(await this.#route(options), kind, options)
+  }
+
+  get #access(): MapAccess {
+    return { name: this.name, host: this.holder.context.host, owner: this, route: (signal) => this.#route({ signal }) }
+  }
+
+  /** Resolves once this node's earlier operations have ended, so that a scan includes them. */
+  async #route(options: RequestOptions): Promise<ScanRoute> {
     const { holder } = this
     const { context } = holder
     const { host, ownership, call } = context
@@ -314,7 +337,7 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
       const problem = `this node's earlier operations on ${this.service.subject} have not ended`
       throw new HearsayError('ERR_TIMEOUT', `${problem} within ${timeoutMs} ms`)
     }
-    const route: ScanRoute = {
+    return {
       map: this.name,
       call,
       now: () => host.now(),
@@ -328,7 +351,6 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
       needsMerge: (owner) => owner !== ownership.self.name && holder.shards.hasRunWithout(owner),
       pause: () => holder.nextChange({ signal, timeoutMs: SCAN_RETRY_MS }),
     }
-    yield* scanPages(route, kind, options)
   }
 
   #checkScan(options: ShardedMapScanOptions): ShardedMapScanOptions {

@@ -121,6 +121,11 @@ export function fitPrefix(prefix: string): string {
   return prefix.length > MAX_LENGTH.prefix ? hashOf(prefix) : fitKey(prefix)
 }
 
+/** Returns the key of a limiter's count. */
+export function countKey(prefix: string, key: string): string {
+  return (prefix === '' ? '' : fitPrefix(prefix) + SEPARATOR) + (key.includes(SEPARATOR) ? hashOf(key) : fitKey(key))
+}
+
 /** Runs an action on each entry of a scan, for several entries at once. */
 export async function forEachEntry(
   pages: AsyncIterable<ScannedEntry[]>,
@@ -150,7 +155,7 @@ export class Limiter {
     this.prefix = prefix
     this.#create = (name) => new Limiter(this.#map.current ?? map, { timeoutMs, prefix: `${prefix} ${name}` })
     this.#map = new StoreMap(map, undefined, onMap)
-    this.#start = prefix === '' ? '' : fitPrefix(prefix) + SEPARATOR
+    this.#start = countKey(prefix, '')
     this.#limits = { silenceMs: timeoutMs, writeMs: timeoutMs ? Math.max(timeoutMs, MOVING_MS) : undefined }
   }
 
@@ -212,7 +217,6 @@ export class Limiter {
 
   /** Runs a `count` operation. The key can have any type, because it comes from the application's key generator. */
   #run(key: unknown, condition: number, argument = 0, windowMs = Infinity, given?: Penalty): Promise<Sum | undefined> {
-    const text = String(key)
     const ttlMs = toTtl(windowMs)
     const penalty = given && { ...given, blockMs: toTtl(given.blockMs) }
     if (!Number.isFinite(argument) || Number.isNaN(ttlMs + (penalty?.blockMs ?? 0)))
@@ -220,7 +224,7 @@ export class Limiter {
         badOption(`a rate limiter needs numbers, but adds ${argument} in a window of ${windowMs} ms`),
       )
     const operation = { type: OPERATIONS.count, condition, ttlMs, argument, penalty }
-    const name = this.#start + (text.includes(SEPARATOR) ? hashOf(text) : fitKey(text))
+    const name = this.#start + countKey('', String(key))
     const isRead = condition === COUNTS.read && this.#limits.silenceMs === 0 // this process's count may be of any age
     const limits = isRead ? { ...this.#limits, silenceMs: SLOW_MS } : this.#limits
     return this.#map.use((map) => map.count(name, operation, limits))

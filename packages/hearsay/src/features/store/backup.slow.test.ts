@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest'
 import { dataNetwork, type DataNode } from '../../../../../test/support/data-node.ts'
 import type { OpenStoreOptions, ReplicatedStore } from '../../index.ts'
 import type { MemoryDisk } from '../../testing/index.ts'
-import type { RestoreChange, RestoreOptions, RestoreResult } from './backup-api.ts'
-import { withChecksum } from './protocol/replica/checksum.ts'
+import type { RestoreChange, RestoreOptions, RestoreResult } from '../backup/index.ts'
+import { withChecksum } from '../../core/record-checksum.ts'
 
 const DAY_MS = 86_400_000
 const NOTHING = { restored: 0, deleted: 0, quarantined: 0, skipped: 0 }
@@ -342,9 +342,9 @@ describe('store.restore()', () => {
     await expect(cluster.restore(a, Uint8Array.of(...backup, 0))).rejects.toEqual(withCode('ERR_CORRUPT', /extra/))
     await expect(cluster.net.settle(a.store.restore('/missing'))).rejects.toEqual(withCode('ERR_NO_SUCH_FILE'))
     const header = new ByteWriter()
-    header.raw(Uint8Array.of(1, 0, 2))
+    header.raw(Uint8Array.of(1, 0, 3))
     const newer = Uint8Array.of(...backup.subarray(0, 15), 0, 0, 0, 11, ...withChecksum(header))
-    await expect(cluster.restore(a, newer)).rejects.toEqual(withCode('ERR_UNSUPPORTED', /format 2/))
+    await expect(cluster.restore(a, newer)).rejects.toEqual(withCode('ERR_UNSUPPORTED', /format 3/))
     expect(a.store.size).toBe(0)
   })
 

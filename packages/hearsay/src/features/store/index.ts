@@ -5,10 +5,10 @@ import type { ReplicatedStore } from './replicated-store.ts'
 import type { OpenStoreOptions, StoreInfo } from './store-api.ts'
 import { StoreRegistry } from './store-registry.ts'
 
-export type * from './backup-api.ts'
 export { ReplicatedStore } from './replicated-store.ts'
 export type * from './store-api.ts'
 export { MemoryStorage } from './protocol/replica/storage.ts'
+export { STORE_BACKUP } from './store-backup.ts'
 export { assertStoreFormat } from './store-identity.ts'
 
 /** The methods that {@link store} adds to a node. */

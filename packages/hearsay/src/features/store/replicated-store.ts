@@ -12,7 +12,7 @@ import type {
   BackupWriter,
   RestoreOptions,
   RestoreResult,
-} from './backup-api.ts'
+} from '../backup/index.ts'
 import type { OpenStore } from './open-store.ts'
 import type {
   StoreDifference,

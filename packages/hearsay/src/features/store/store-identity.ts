@@ -1,6 +1,6 @@
 import { badOption, ByteWriter, HearsayError } from 'hearsay-common'
 import type { RecordStorage } from '../../core/record-storage.ts'
-import { readChecked, withChecksum } from './protocol/replica/checksum.ts'
+import { readChecked, withChecksum } from '../../core/record-checksum.ts'
 import { METADATA_KEYS } from './protocol/replica/keys.ts'
 
 /** The format version of a store's storage rows. See docs/reference/wire.md. */

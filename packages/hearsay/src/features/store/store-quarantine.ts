@@ -1,6 +1,5 @@
 import type { StoreEntry, StoreWrite } from './protocol/replica/entry.ts'
-import type { KeySelection } from './backup-api.ts'
-import { parseSelection } from './key-selection.ts'
+import { type KeySelection, parseSelection } from '../backup/index.ts'
 import type { OpenStore } from './open-store.ts'
 import type { StoredEntry } from './store-api.ts'
 

@@ -208,6 +208,11 @@ export class ShardCopy implements Stamp {
     return this.#vector[this.#vector.length - 1] ?? 0
   }
 
+  /** Identifies the shard's history: all of its copies agree on it, but a shard that was lost starts with another. */
+  get origin(): number {
+    return this.#firstVersion
+  }
+
   get tombstones(): number {
     return (this.#entries?.size ?? 0) - this.size
   }

@@ -1,7 +1,7 @@
 import { type ByteReader, ByteWriter } from 'hearsay-common'
 import type { RecordStorage, StorageWrite } from '../../../../core/record-storage.ts'
 import type { HybridTimestamp } from '../../../../replication/clocks/timestamp.ts'
-import { readChecked, withChecksum } from './checksum.ts'
+import { readChecked, withChecksum } from '../../../../core/record-checksum.ts'
 import { METADATA_KEYS } from './keys.ts'
 import { latestStamp, type StoreRecord } from './record.ts'
 import { includesWrite, type Version } from './version.ts'

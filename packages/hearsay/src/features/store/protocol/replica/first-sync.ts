@@ -1,7 +1,7 @@
 import { ByteWriter } from 'hearsay-common'
 import type { PeerId } from '../../../../core/env.ts'
 import type { RecordStorage, StorageWrite } from '../../../../core/record-storage.ts'
-import { readChecked, withChecksum } from './checksum.ts'
+import { readChecked, withChecksum } from '../../../../core/record-checksum.ts'
 import { METADATA_KEYS } from './keys.ts'
 
 /**

@@ -1,7 +1,7 @@
 import type { Env, PeerId } from '../../../../core/env.ts'
 import { invariant } from '../../../../core/invariant.ts'
 import { type Bandwidth, MIN_LEVELS } from './bandwidth.ts'
-import { checksumOf } from './checksum.ts'
+import { checksumOf } from '../../../../core/record-checksum.ts'
 import type { KeyRange } from './keys.ts'
 import {
   type FetchRequest,

@@ -1,7 +1,7 @@
 import { ByteWriter, DecodeError } from 'hearsay-common'
 import { invariant } from '../../../../core/invariant.ts'
 import type { RecordStorage, StorageWrite } from '../../../../core/record-storage.ts'
-import { hasChecksum, readChecked, withChecksum } from './checksum.ts'
+import { hasChecksum, readChecked, withChecksum } from '../../../../core/record-checksum.ts'
 import { DeletionHistory } from './deletion-history.ts'
 import { FirstSync } from './first-sync.ts'
 import { ALL_KEYS, FIRST_KEY, isBelow, type KeyRange, METADATA_KEYS } from './keys.ts'

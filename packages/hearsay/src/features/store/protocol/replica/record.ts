@@ -15,7 +15,7 @@ import {
   TIMESTAMP_BYTES,
   timestampAt,
 } from '../../../../replication/clocks/timestamp.ts'
-import { CHECKSUM_BYTES, checksumOf, hasChecksum, writeChecksum } from './checksum.ts'
+import { CHECKSUM_BYTES, checksumOf, hasChecksum, writeChecksum } from '../../../../core/record-checksum.ts'
 import { type CausalDependency, readDependencies, writeDependencies } from './dependencies.ts'
 import { decodeProof, encodeProof } from './proof.ts'
 import { compareVersions, includesWrite, latestByClock, type SignedVersion, type Version } from './version.ts'

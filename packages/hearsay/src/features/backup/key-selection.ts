@@ -1,5 +1,5 @@
 import { badOption, checkOptions, STRINGS } from 'hearsay-common'
-import type { KeySelection } from './backup-api.ts'
+import type { KeySelection } from './api.ts'
 
 /**
  * Returns the selection's `keys`, sorted and deduplicated. If it has no `keys`, returns its prefix. @throws

@@ -19,18 +19,18 @@ export interface BackupProgress {
   readonly totalRecords: number
 }
 
-/** Options for `store.backup()`. */
+/** Options for `backup()` of a store or a sharded map. */
 export interface BackupOptions {
   /**
-   * Allows a backup before the replica has caught up. Also lets an empty backup replace any existing file. Default:
-   * false.
+   * Allows a backup that may lack keys: of a replica that has not caught up, or of a map with `requireQuorum: false`
+   * whose members are away. Also lets an empty backup replace any existing file. Default: false.
    */
   readonly force?: boolean | undefined
   /** Stops the operation when aborted. */
   readonly signal?: AbortSignal | undefined
   /** Stops the operation with `ERR_TIMEOUT` after this many milliseconds. Default: no limit. */
   readonly timeoutMs?: number | undefined
-  /** Called after each step of up to 1,024 records. If the callback throws, the operation stops. */
+  /** Called after each page of records. If the callback throws, the operation stops. */
   readonly onProgress?: ((progress: BackupProgress) => void) | undefined
 }
 
@@ -67,7 +67,7 @@ export interface RestoreOptions extends Omit<BackupOptions, 'force'>, KeySelecti
   readonly mode?: 'merge' | 'overwrite' | undefined
   /** If true, the restore writes nothing and only reports what it would do now. Default: false. */
   readonly dryRun?: boolean | undefined
-  /** Called for each change, in key order, and awaited. An exception stops the restore. */
+  /** Called for each change, and awaited. A store reports them in key order. An exception stops the restore. */
   readonly onChange?: ((change: RestoreChange) => unknown) | undefined
   /** The name of the store that was backed up. Default: the name of this store. */
   readonly fromStore?: string | undefined

@@ -1,12 +1,10 @@
 import { badOption, type ByteReader, ByteWriter, encodeUtf8, HearsayError, sameBytes } from 'hearsay-common'
-import { checksumOf, readChecked, withChecksum } from './protocol/replica/checksum.ts'
-import type { EncodedHistory } from './protocol/replica/deletion-history.ts'
-import { isKey } from './protocol/replica/keys.ts'
-import { decodeRecord, type EncodedRecord } from './protocol/replica/record.ts'
+import { checksumOf, readChecked, withChecksum } from '../../core/record-checksum.ts'
 
 /** The first bytes of a backup. The format is described under "Backup files" in docs/reference/wire.md. */
 const MAGIC = encodeUtf8('hearsay backup\n')
-const FORMAT_VERSION = 1
+/** The format version of each kind of backup. Releases that know only stores refuse a map's backup as too new. */
+const FORMATS = { store: 1, map: 2 } as const
 const FRAME = { header: 1, records: 2, trailer: 3 } as const
 const LENGTH_BYTES = 4
 /**
@@ -15,18 +13,35 @@ const LENGTH_BYTES = 4
  */
 const MAX_FRAME_BYTES = 0x10000000
 
+/** A key with its value or its deletion. */
+export interface BackupRecord {
+  readonly key: string
+}
+
+/** The parts of the format in which the backups of stores and of maps differ. Reading throws a `DecodeError`. */
+export interface BackupKind<Details, R extends BackupRecord> {
+  readonly noun: keyof typeof FORMATS
+  writeDetails(into: ByteWriter, details: Details): void
+  readDetails(from: ByteReader): Details
+  writeRecord(into: ByteWriter, record: R): void
+  readRecord(from: ByteReader, previousKey: string): R
+  hasValue(record: R): boolean
+}
+
 /** The start of a backup. */
-export interface BackupHeader {
-  readonly store: string
+export interface BackupHeader<Details> {
+  /** The name of the store or the map. */
+  readonly name: string
   /** Milliseconds since the Unix epoch. */
   readonly createdAt: number
   /** The number of records when the backup started. The final number may differ because of concurrent writes. */
   readonly expectedRecords: number
-  readonly history: EncodedHistory
+  readonly details: Details
 }
 
-/** Encodes a backup as chunks: the header, any number of pages in key order, and the trailer. */
-export class BackupEncoder {
+/** Encodes a backup as chunks: the header, any number of pages, and the trailer. */
+export class BackupEncoder<Details, R extends BackupRecord> {
+  readonly #kind: BackupKind<Details, R>
   /**
    * The checksum of the previous frame. Each frame includes this checksum, so that a removed or reordered frame is
    * detected.
@@ -34,21 +49,24 @@ export class BackupEncoder {
   #previous = 0
   #records = 0
 
-  header({ store, createdAt, expectedRecords, history }: BackupHeader): Uint8Array {
+  constructor(kind: BackupKind<Details, R>) {
+    this.#kind = kind
+  }
+
+  header({ name, createdAt, expectedRecords, details }: BackupHeader<Details>): Uint8Array {
     const out = this.#start(FRAME.header)
-    out.integer(FORMAT_VERSION)
-    out.text(store)
+    out.integer(FORMATS[this.#kind.noun])
+    out.text(name)
     out.integer(createdAt)
     out.integer(expectedRecords)
-    out.bytes(history.settled)
-    out.bytes(history.recent)
+    this.#kind.writeDetails(out, details)
     return this.#finish(out, MAGIC)
   }
 
   /** @throws {HearsayError} `ERR_TOO_LARGE` */
-  page(records: readonly EncodedRecord[]): Uint8Array {
+  page(records: readonly R[]): Uint8Array {
     const out = this.#start(FRAME.records)
-    for (const { bytes } of records) out.bytes(bytes)
+    for (const record of records) this.#kind.writeRecord(out, record)
     this.#records += records.length
     return this.#finish(out)
   }
@@ -83,9 +101,10 @@ export class BackupEncoder {
  * Decodes and verifies a backup from chunks of any size. Call {@link header} once, and then {@link page} until it returns
  * undefined. Both throw `ERR_CORRUPT` if the backup is damaged or truncated.
  */
-export class BackupDecoder {
+export class BackupDecoder<Details, R extends BackupRecord> {
   /** The checksum of the last frame. Checksums are chained, so it also covers all earlier data. */
   checksum = 0
+  readonly #kind: BackupKind<Details, R>
   readonly #nextChunk: () => Promise<Uint8Array | undefined>
   readonly #label: string
   #chunk: Uint8Array = new Uint8Array(0)
@@ -97,33 +116,38 @@ export class BackupDecoder {
    * @param nextChunk - Reads the next chunk. Resolves to undefined at the end of the backup.
    * @param label - Names the backup in error messages.
    */
-  constructor(nextChunk: () => Promise<Uint8Array | undefined>, label: string) {
+  constructor(kind: BackupKind<Details, R>, nextChunk: () => Promise<Uint8Array | undefined>, label: string) {
+    this.#kind = kind
     this.#nextChunk = nextChunk
     this.#label = label
   }
 
-  /** @throws {HearsayError} `ERR_BAD_OPTION` if this is not a backup; `ERR_UNSUPPORTED` if its format is newer. */
-  async header(): Promise<BackupHeader> {
+  /** @throws {HearsayError} `ERR_BAD_OPTION` if this is not a backup of this kind; `ERR_UNSUPPORTED` if its format is newer. */
+  async header(): Promise<BackupHeader<Details>> {
     const magic = await this.#take(MAGIC.length)
     if (!sameBytes(magic, MAGIC.subarray(0, magic.length))) throw badOption(`${this.#label} is not a hearsay backup`)
     return this.#frame((kind, from) => {
       if (kind !== FRAME.header) from.fail('the header is missing')
       const version = from.integer('the format version', 1)
-      if (version > FORMAT_VERSION) {
-        const problem = `was written by a newer hearsay (format ${version}, supported format ${FORMAT_VERSION})`
+      if (version > FORMATS.map) {
+        const problem = `was written by a newer hearsay (format ${version}, supported format ${FORMATS.map})`
         throw new HearsayError('ERR_UNSUPPORTED', `${this.#label} ${problem}: upgrade hearsay`)
       }
+      if (version !== FORMATS[this.#kind.noun]) {
+        const noun = version === FORMATS.store ? 'store' : 'map'
+        throw badOption(`${this.#label} is the backup of a ${noun}, so it cannot be restored into a ${this.#kind.noun}`)
+      }
       return {
-        store: from.text('the name'),
+        name: from.text('the name'),
         createdAt: from.integer('the time'),
         expectedRecords: from.integer('the number of records'),
-        history: { settled: from.bytes('the history'), recent: from.bytes('the history') },
+        details: this.#kind.readDetails(from),
       }
     })
   }
 
   /** Returns the next records, or undefined once the trailer has been verified. */
-  async page(): Promise<EncodedRecord[] | undefined> {
+  async page(): Promise<R[] | undefined> {
     const records = await this.#frame((kind, from) => {
       if (kind === FRAME.records) return this.#readRecords(from)
       if (kind !== FRAME.trailer || from.integer('the number of records') !== this.#records) from.fail('bad trailer')
@@ -134,11 +158,10 @@ export class BackupDecoder {
     return undefined
   }
 
-  #readRecords(from: ByteReader): EncodedRecord[] {
-    const records: EncodedRecord[] = []
+  #readRecords(from: ByteReader): R[] {
+    const records: R[] = []
     while (!from.isAtEnd) {
-      const record = decodeRecord(from.bytes('a record'))
-      if (!isKey(record.key) || record.key <= this.#lastKey) from.fail('a key is invalid or out of order')
+      const record = this.#kind.readRecord(from, this.#lastKey)
       this.#lastKey = record.key
       records.push(record)
     }
@@ -146,7 +169,7 @@ export class BackupDecoder {
     return records
   }
 
-  async #frame<R>(read: (kind: number, from: ByteReader) => R): Promise<R> {
+  async #frame<T>(read: (kind: number, from: ByteReader) => T): Promise<T> {
     const damaged = `is damaged after byte ${this.#offset}`
     const length = new DataView((await this.#takeAll(LENGTH_BYTES)).buffer).getUint32(0)
     if (length > MAX_FRAME_BYTES) throw this.#corrupt(damaged)

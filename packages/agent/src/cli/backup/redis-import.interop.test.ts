@@ -1,0 +1,296 @@
+import { once } from 'node:events'
+import type { AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { mkdtempDisposableSync } from 'node:fs'
+import fastifyRateLimit from '@fastify/rate-limit'
+import KeyvRedis from '@keyv/redis'
+import { RedisStore } from 'connect-redis'
+import express from 'express'
+import session, { type Store } from 'express-session'
+import Fastify from 'fastify'
+import { createNode } from 'hearsay'
+import { RateLimitStore } from 'hearsay/express-rate-limit'
+import { SessionStore } from 'hearsay/express-session'
+import { createStore } from 'hearsay/fastify-rate-limit'
+import { KeyvStore } from 'hearsay/keyv'
+import { shardedMap } from 'hearsay/plugins'
+import { RateLimiterHearsay } from 'hearsay/rate-limiter-flexible'
+import { Redis } from 'ioredis'
+import { Keyv } from 'keyv'
+import { RedisStore as RedisLimitStore } from 'rate-limit-redis'
+import { RateLimiterRedis } from 'rate-limiter-flexible'
+import { createClient } from 'redis'
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest'
+import { CertificateAuthority } from '../../../../../test/support/certificates.ts'
+import { TestProcess } from '../../../../../test/support/child-process.ts'
+import { freePort } from '../../../../../test/support/free-ports.ts'
+import { PeerServer } from '../../../../../test/support/peer-server.ts'
+import { HEARSAY } from '../../../../../test/support/project.ts'
+import { runCli } from '../../../../../test/support/run-cli.ts'
+import { requirePeer } from '../../../../../test/support/skips.ts'
+import { waitUntil } from '../../../../../test/support/wait-until.ts'
+import { createAgent } from '../../index.ts'
+
+const HOUR_MS = 3_600_000
+
+async function startRedis(
+  args: readonly string[] = [],
+  password = '',
+): Promise<{ server: PeerServer; redis: Redis; url: string }> {
+  const server = await PeerServer.start('redis-server', args)
+  const url = `redis://${server.address}`
+  const redis = new Redis(url, { password }).on('error', () => {})
+  onTestFinished(async () => {
+    redis.disconnect()
+    await server.kill()
+  })
+  return { server, redis, url }
+}
+
+/** Starts an agent, and two members with the map `m`. */
+async function startCluster() {
+  const agent = await createAgent({ name: 'agent', bind: '127.0.0.1:0', http: '127.0.0.1:0' })
+  const start = (name: string) =>
+    createNode({ name, bind: '127.0.0.1:0', join: agent.node.address, plugins: [shardedMap()] })
+  const nodes = [await start('first'), await start('second')] as const
+  onTestFinished(async () => void (await Promise.all([agent, ...nodes].map((one) => one.close()))))
+  const map = nodes[0].shardedMap('m')
+  await Promise.all(nodes.map((node) => node.shardedMap('m').ready()))
+  const command = (url: string, format: string, ...args: string[]): string[] => [
+    'map',
+    'import',
+    'm',
+    '--from',
+    url,
+    '--as',
+    format,
+    ...args,
+    '--http',
+    agent.httpAddress as string,
+  ]
+  return { map, command, run: (...args: Parameters<typeof command>) => runCli(command(...args)) }
+}
+
+/** Starts an Express application. Returns a function that sends a request with a cookie. */
+async function serve(
+  store: Store,
+): Promise<(path: string, cookie?: string) => Promise<{ text: string; cookie: string }>> {
+  const app = express()
+  app.use(session({ store, secret: 'secret', resave: false, saveUninitialized: false, cookie: { maxAge: HOUR_MS } }))
+  app.get('/login/:user', (request, response) => {
+    Object.assign(request.session, { user: request.params.user })
+    request.session.save(() => response.end())
+  })
+  app.get('/logout', (request, response) => void request.session.destroy(() => response.end()))
+  app.get('/me', (request, response) => void response.end(Reflect.get(request.session, 'user') ?? 'nobody'))
+  const server = app.listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  onTestFinished(() => server[Symbol.asyncDispose]())
+  return async (path, cookie = '') => {
+    const response = await fetch(`http://127.0.0.1:${(server.address() as AddressInfo).port}${path}`, {
+      headers: { cookie },
+    })
+    return { text: await response.text(), cookie: response.headers.get('set-cookie')?.split(';')[0] ?? '' }
+  }
+}
+
+async function startMigration() {
+  const { url, redis, server } = await startRedis()
+  const cluster = await startCluster()
+  const client = await createClient({ url })
+    .on('error', () => {})
+    .connect()
+  onTestFinished(() => client.destroy())
+  const old = await serve(new RedisStore({ client }))
+  const next = await serve(new SessionStore(cluster.map))
+  const logIn = async (user: string): Promise<string> => (await old(`/login/${user}`)).cookie
+  const users = (...cookies: string[]): Promise<string[]> =>
+    Promise.all(cookies.map(async (cookie) => (await next('/me', cookie)).text))
+  return { ...cluster, url, redis, server, old, next, logIn, users }
+}
+
+describe('hearsay map import', { timeout: 60_000 }, () => {
+  beforeEach((context) => void requirePeer('redis-server', context))
+
+  it('keeps the users of connect-redis logged in, and a second run undoes no logout or change', async () => {
+    const { run, url, redis, map, next, logIn, users } = await startMigration()
+    const cookies = [await logIn('asha'), await logIn('ben'), await logIn('chloé')] as const
+    const before = await redis.info('persistence').then((text) => /rdb_changes_since_last_save:\d+/.exec(text)?.[0])
+    expect((await run(url, 'connect-redis', '--dry-run')).stderr).toMatch(/^dry run, nothing was written: 3 imported/)
+    expect(await map.size()).toBe(0)
+    expect(await run(url, 'connect-redis')).toEqual({
+      code: 0,
+      stdout: 'imported\t3\ndeleted\t0\nskipped\t0\nrefused\t0\n',
+      stderr: '',
+    })
+    expect(await users(...cookies)).toEqual(['asha', 'ben', 'chloé'])
+    expect(await new SessionStore(map).length()).toBe(3)
+    expect(await redis.info('persistence')).toContain(before)
+
+    await next('/logout', cookies[0])
+    await next('/login/benjamin', cookies[1])
+    const late = await logIn('dara')
+    for (const flags of [[], ['--overwrite']]) expect((await run(url, 'connect-redis', ...flags)).code).toBe(0)
+    expect(await users(...cookies, late)).toEqual(['nobody', 'benjamin', 'chloé', 'dara'])
+  })
+
+  it('follows the logins, changes and logouts of the old servers, until it is interrupted', async () => {
+    const { command, url, old, next, logIn, users } = await startMigration()
+    const [leaves, changes, moved] = [await logIn('asha'), await logIn('ben'), await logIn('chloé')]
+    const follower = new TestProcess(process.execPath, [HEARSAY, ...command(url, 'connect-redis', '--follow')])
+    onTestFinished(() => follower.kill())
+    await waitUntil('the first pass has ended', () => follower.output.includes('following Redis'), {
+      seen: () => follower.output,
+    })
+    await next('/login/on-the-new-side', moved)
+    await Promise.all([old('/logout', leaves), old('/login/benjamin', changes), old('/login/on-the-old-side', moved)])
+    const late = await logIn('dara')
+    process.kill(follower.pid, 'SIGINT')
+    await waitUntil('it has reported', () => follower.output.includes('refused\t0'), { seen: () => follower.output })
+    expect(await users(leaves, changes, moved, late)).toEqual(['nobody', 'benjamin', 'on-the-new-side', 'dara'])
+  })
+
+  it('logs nobody out when Redis goes away while it follows', async () => {
+    const { run, url, server, map, logIn, users } = await startMigration()
+    const cookie = await logIn('asha')
+    const following = run(url, 'connect-redis', '--follow')
+    await waitUntil('the session is imported', async () => (await map.size()) === 1)
+    await server.kill()
+    expect(await following).toMatchObject({ code: 1, stderr: expect.stringContaining('cannot read Redis') })
+    expect(await users(cookie)).toEqual(['asha'])
+  })
+
+  it.for(['keyv', 'keyv-cache'])('gives %s its values and TTLs', async (format) => {
+    const { url } = await startRedis()
+    const { run, map } = await startCluster()
+    const old = new Keyv(new KeyvRedis(url), { namespace: 'users' })
+    const long = 'k'.repeat(2000)
+    await Promise.all([old.set('asha', { plan: 'team' }, HOUR_MS), old.set(long, Buffer.from('tea'))])
+    await old.disconnect()
+    expect((await run(url, format, '--from-prefix', 'users::')).stdout).toMatch(/^imported\t2\n/)
+    const next = new Keyv(new KeyvStore(map, { evict: format === 'keyv-cache' }), { namespace: 'users' })
+    expect(await next.get(['asha', long])).toEqual([{ plan: 'team' }, Buffer.from('tea')])
+    expect((await map.getEntry('users::users:asha'))?.ttlMs).toBeCloseTo(HOUR_MS, -5.5)
+  })
+
+  it('lets rate limiters continue their counts and bans', async () => {
+    const { url, redis } = await startRedis()
+    const { run, map } = await startCluster()
+    const store = new RedisLimitStore({ sendCommand: (name, ...args) => redis.call(name, ...args) as never })
+    await store.init({ windowMs: HOUR_MS } as never)
+    for (const _ of [1, 2]) await store.increment('::1')
+    const settings = { keyPrefix: 'login', points: 5, duration: 3600 }
+    const flexible = new RateLimiterRedis({ ...settings, storeClient: redis })
+    await Promise.all([flexible.consume('asha', 3), flexible.block('ben', 600)])
+    const remaining = async (options: object): Promise<unknown[]> => {
+      await using app = Fastify()
+      await app.register(fastifyRateLimit, { ...options, max: 10, timeWindow: HOUR_MS })
+      app.get('/', () => '').get('/log-in', { config: { rateLimit: { max: 5, timeWindow: HOUR_MS } } }, () => '')
+      return (await Promise.all(['/', '/log-in'].map((path) => app.inject(path)))).map(
+        ({ headers }) => headers['x-ratelimit-remaining'],
+      )
+    }
+    expect(await remaining({ redis })).toEqual(['9', '4'])
+
+    expect((await run(url, 'rate-limit-redis', '--to-prefix', 'api')).code).toBe(0)
+    expect((await run(url, 'rate-limiter-flexible', '--from-prefix', 'login:')).code).toBe(0)
+    expect((await run(url, 'fastify-rate-limit')).code).toBe(0)
+    expect(await new RateLimitStore(map, { prefix: 'api' }).increment('::1')).toMatchObject({ totalHits: 3 })
+    const next = new RateLimiterHearsay({ ...settings, storeClient: map })
+    expect(await next.consume('asha')).toMatchObject({ consumedPoints: 4 })
+    await expect(next.consume('ben')).rejects.toMatchObject({ msBeforeNext: expect.closeTo(600_000, -5.5) })
+    expect(await remaining({ store: createStore(map) })).toEqual(['8', '3'])
+  })
+
+  it('maps prefixes, and names each key that it cannot import', async () => {
+    const { url, redis } = await startRedis()
+    const { run, map } = await startCluster()
+    await redis.select(2)
+    await redis.mset(Object.fromEntries(Array.from({ length: 2500 }, (_, i) => [`p[1]:${i}`, `{"n":${i}}`])))
+    await redis.mset({
+      p1: '0',
+      'p[1]:text': 'secret',
+      'p[1]:id': '[9007199254740993]',
+      'p[1]:big': `"${'x'.repeat(2 ** 20)}"`,
+    })
+    await Promise.all([
+      redis.hset('p[1]:hash', 'a', 1),
+      redis.rpush('p[1]:\u001b[2J', 'a'),
+      redis.set('p[1]:bytes', Buffer.of(255)),
+    ])
+    await map.set('plan/0', 'newer')
+    expect(await run(url, 'json')).toMatchObject({ code: 3, stderr: expect.stringContaining('no key of Redis') })
+    const { code, stdout, stderr } = await run(`${url}/2`, 'json', '--from-prefix', 'p[1]:', '--to-prefix', 'plan/')
+    expect([code, stdout]).toEqual([4, 'imported\t2499\ndeleted\t0\nskipped\t1\nrefused\t6\n'])
+    const reasons = [
+      'hash: it is a hash',
+      '2J: it is a list',
+      'text: its value is not JSON',
+      'id: its JSON has a number',
+      'big: its value is too large',
+      'bytes: its value is not UTF-8',
+    ]
+    expect(reasons.filter((reason) => !stderr.includes(reason))).toEqual([])
+    expect(stderr).not.toContain('secret')
+    expect(await map.getMany(['plan/0', 'plan/2499'])).toEqual(['newer', { n: 2499 }])
+    expect(
+      (await run(`${url}/2`, 'json', '--from-prefix', 'p[1]:', '--to-prefix', 'plan/', '--match', '*:0', '--overwrite'))
+        .code,
+    ).toBe(0)
+    expect((await run(`${url}/2`, 'bytes', '--match', '*bytes')).code).toBe(0)
+    expect(await map.getMany(['plan/0', 'p[1]:bytes'])).toEqual([{ n: 0 }, Uint8Array.of(255)])
+    expect(await run(`${url}/99`, 'json')).toMatchObject({ code: 1, stderr: expect.stringContaining('out of range') })
+  })
+
+  it('uses TLS and a password, which it never prints', async (context) => {
+    using authority = await CertificateAuthority.create(requirePeer('openssl', context))
+    const { cert, key, ca } = await authority.issue('redis')
+    const port = await freePort()
+    const tls = ['--tls-port', String(port), '--tls-cert-file', cert, '--tls-key-file', key, '--tls-ca-cert-file', ca]
+    const { redis, server } = await startRedis([...tls, '--requirepass', 'hunter/2'], 'hunter/2')
+    const { run, map } = await startCluster()
+    await redis.set('k', '')
+    const files = ['--redis-ca', ca, '--redis-cert', cert, '--redis-key', key]
+    const url = `rediss://:hunter%2F2@127.0.0.1:${port}`
+    const failures = [
+      [await run(url, 'text'), 'certificate'],
+      [await run(url.replace('2F2', '2F3'), 'text', ...files), 'WRONGPASS'],
+      [await run(`redis://${server.address}`, 'text'), 'NOAUTH'],
+      [await run(url.replace('%2F', '/'), 'text', ...files), 'percent-encoded'],
+      [await run(url.replace('rediss', 'redis'), 'text', ...files), 'rediss://'],
+    ] as const
+    for (const [{ code, stdout, stderr }, cause] of failures) {
+      expect([code > 0, stderr]).toEqual([true, expect.stringContaining(cause)])
+      expect(stdout + stderr).not.toContain('hunter')
+    }
+    expect(await run(url, 'text', ...files)).toMatchObject({ code: 0, stderr: '' })
+    expect(await map.get('k')).toBe('')
+  })
+
+  it('reads every primary of a Redis Cluster', async () => {
+    using folder = mkdtempDisposableSync(join(tmpdir(), 'hearsay-redis-'))
+    const start = async (from: number, to: number) => {
+      const busPort = await freePort()
+      const file = join(folder.path, String(from))
+      const started = await startRedis([
+        '--cluster-enabled',
+        'yes',
+        '--cluster-config-file',
+        file,
+        '--cluster-port',
+        String(busPort),
+      ])
+      await started.redis.call('cluster', 'addslotsrange', from, to)
+      return { ...started, busPort }
+    }
+    const [first, second] = [await start(0, 8191), await start(8192, 16_383)]
+    await first.redis.call('cluster', 'meet', ...second.server.address.split(':'), second.busPort)
+    for (const { redis } of [first, second])
+      await waitUntil('the cluster is up', async () => (await redis.cluster('INFO')).includes('cluster_state:ok'))
+    await Promise.all([first.redis.set('b', '1'), second.redis.set('a', '2')]) // in the slots 3300 and 15495
+    const { run, map } = await startCluster()
+    expect((await run(first.url, 'text')).code).toBe(0)
+    expect(await map.getMany(['b', 'a'])).toEqual(['1', '2'])
+  })
+})

@@ -1,0 +1,7 @@
+export type * from './api.ts'
+export { writeBackupFile } from './file.ts'
+export { BackupDecoder, BackupEncoder, type BackupHeader, type BackupKind, type BackupRecord } from './format.ts'
+export { parseSelection } from './key-selection.ts'
+export { BackupSource, RESTORE_RULES } from './source.ts'
+export { type BackupSubject, runStep } from './subject.ts'
+export { checkBackup, writeBackup } from './write.ts'

@@ -1,0 +1,308 @@
+import { describe, expect, it } from 'vitest'
+import {
+  AVAILABLE,
+  KEYS,
+  type MapCluster,
+  type Member,
+  start,
+} from '../../../../../test/features/sharded-map/cluster.ts'
+import { RateLimitStore } from '../../adapters/express-rate-limit/index.ts'
+import { SessionStore } from '../../adapters/express-session/index.ts'
+import { KeyvStore } from '../../adapters/keyv/index.ts'
+import type { BackupOptions, BackupProgress, RestoreChange } from '../../index.ts'
+import { store } from '../../plugins.ts'
+import { virtualNetwork } from '../../testing/index.ts'
+import { type OpenShardedMap, type ShardedMapRestoreOptions, shardedMap } from './index.ts'
+import { USES } from './protocol/shard-copy.ts'
+
+const HOUR_MS = 3_600_000
+const SESSION = { cookie: { originalMaxAge: 24 * HOUR_MS }, user: 'asha' }
+
+async function backUp({ net, members }: MapCluster, options: BackupOptions = {}): Promise<Uint8Array> {
+  const chunks: Uint8Array[] = []
+  await net.settle(members[0].map.backup((chunk) => chunks.push(chunk), options))
+  return Buffer.concat(chunks)
+}
+
+const running = ({ members }: MapCluster): Member => members.find(({ node }) => !node.isClosed) as Member
+const restore = (cluster: MapCluster, backup: Uint8Array, options: ShardedMapRestoreOptions = {}) =>
+  cluster.net.settle(running(cluster).map.restore(() => [backup], options))
+const contents = async (cluster: MapCluster): Promise<Map<string, unknown>> =>
+  new Map(await cluster.net.settle(Array.fromAsync(running(cluster).map.entries())))
+
+/** Returns a store on the first running member. Every member has one, as every process of an application does. */
+function sessionsOf({ members }: MapCluster): SessionStore {
+  return members.filter(({ node }) => !node.isClosed).map(({ map }) => new SessionStore(map))[0] as SessionStore
+}
+
+async function loggedIn(cluster: MapCluster): Promise<string[]> {
+  const sessions = sessionsOf(cluster)
+  const found = await cluster.all((id) => sessions.get(id))
+  return KEYS.filter((_, i) => found[i] !== null)
+}
+
+describe('the backup of a sharded map', () => {
+  const faults = {
+    nothing: () => {},
+    'a join': ({ add }: MapCluster) => add(),
+    'a leave': ({ members }: MapCluster) => void members[2].node.leave(),
+    'a crash': ({ net, members }: MapCluster) => net.crash(members[2].node),
+  }
+
+  describe.each([
+    ['a quorum', {}],
+    ['no quorum', AVAILABLE],
+  ] as const)('with %s', (_name, options) => {
+    it.for(Object.keys(faults))('has every acknowledged key, under load and through %s', async (fault) => {
+      const cluster = await start(3, options)
+      const { net, members } = cluster
+      const stable = new Map(Array.from({ length: 3000 }, (_, i) => [`stable-${i}`, String(i).repeat(400)]))
+      await net.settle(Promise.all(Array.from(stable, ([key, value]) => members[1].map.set(key, value))))
+      const stop = new AbortController()
+      let writes = 0
+      const load = Array.from({ length: 8 }, async (_, worker) => {
+        const { map } = members[worker % 2] as Member
+        for (let i = 0; !stop.signal.aborted; i++, writes++) {
+          await (i % 3 === 2 ? map.delete(`busy-${worker}-${i - 1}`) : map.set(`busy-${worker}-${i}`, i))
+          await net.sleep(20)
+        }
+      })
+      const chunks: Uint8Array[] = []
+      const write = async (chunk: Uint8Array): Promise<void> => {
+        if (chunks.push(chunk) === 3) await faults[fault as keyof typeof faults](cluster)
+        await net.sleep(100)
+      }
+      const { keys } = await net.settle(members[0].map.backup(write))
+      stop.abort()
+      await net.settle(Promise.all(load))
+      expect([chunks.length > 12, writes > 100]).toEqual([true, true])
+
+      const target = await start(2, options)
+      expect(await restore(target, Buffer.concat(chunks))).toMatchObject({ restored: keys, skipped: 0 })
+      const restored = await contents(target)
+      expect([...stable.keys()].filter((key) => restored.get(key) !== stable.get(key))).toEqual([])
+    })
+
+    it.for(Object.keys(faults))('is restored completely through %s', async (fault) => {
+      const source = await start(1, options)
+      const keys = Array.from({ length: 3000 }, (_, i) => `key-${i}`)
+      await source.net.settle(Promise.all(keys.map((key) => source.members[0].map.set(key, key))))
+      const target = await start(3, options)
+      let changes = 0
+      const onChange = (): unknown => ++changes === 100 && faults[fault as keyof typeof faults](target)
+      expect(await restore(target, await backUp(source), { onChange })).toMatchObject({ superseded: 0 })
+      expect(await contents(target)).toEqual(new Map(keys.map((key) => [key, key])))
+    })
+
+    it('undoes later writes and deletions only when asked, even after all members were replaced', async () => {
+      const cluster = await start(3, options)
+      const { net, members, all, add } = cluster
+      await all((key) => members[0].map.set(key, 'old'))
+      const backup = await backUp(cluster)
+      await net.settle(members[0].map.clear())
+      await net.settle(Promise.all([members[0].map.set('key-0', 'new'), members[0].map.set('other', 'new')]))
+      await net.fastForward(3 * HOUR_MS) // no tombstone is left
+      for (const { node } of members.slice()) {
+        await net.settle((await add()).map.ready())
+        await net.settle(node.leave())
+      }
+      expect(await restore(cluster, backup)).toMatchObject({ restored: 0, skipped: 200, superseded: 200 })
+      const changes: RestoreChange[] = []
+      const selection = { mode: 'overwrite', keys: ['key-0', 'key-1'] } as const
+      await restore(cluster, backup, { ...selection, dryRun: true, onChange: (change) => changes.push(change) })
+      expect(changes.toSorted((a, b) => a.key.localeCompare(b.key))).toEqual([
+        { key: 'key-0', change: 'replaced' },
+        { key: 'key-1', change: 'added' },
+      ])
+      expect(Object.fromEntries(await contents(cluster))).toEqual({ 'key-0': 'new', other: 'new' })
+      expect(await restore(cluster, backup, selection)).toMatchObject({ restored: 2 })
+      expect(Object.fromEntries(await contents(cluster))).toEqual({ 'key-0': 'old', 'key-1': 'old', other: 'new' })
+    })
+  })
+
+  it('tells lost keys from deleted ones', async () => {
+    const cluster = await start(3, { backups: 0 })
+    const { net, members, all } = cluster
+    const [{ map }, , { node }] = members
+    await all((key) => map.set(key, key))
+    const backup = await backUp(cluster)
+    net.crash(node)
+    await net.advance(60_000)
+    const left = [...(await contents(cluster)).keys()]
+    await net.settle(map.delete(left[0] as string))
+    expect(left.length).toBeLessThan(170)
+    expect(await restore(cluster, backup)).toMatchObject({ restored: 200 - left.length, superseded: 1 })
+    expect(new Set((await contents(cluster)).keys())).toEqual(new Set(KEYS.filter((key) => key !== left[0])))
+  })
+
+  it('knows the deletions from before a restart from the disk', async () => {
+    const net = virtualNetwork({ plugins: [shardedMap()] })
+    const node = await net.createNode({ dataDir: '/data' })
+    const map = node.shardedMap('m')
+    await net.settle(Promise.all(KEYS.map((key) => map.set(key, 1))))
+    await net.settle(map.backup('/m.backup'))
+    await net.settle(map.clear())
+    net.cutPower(node)
+    const restarted = (await net.restart(node, { dataDir: '/data' })).shardedMap('m')
+    expect(await net.settle(restarted.restore('/m.backup'))).toMatchObject({ restored: 0, superseded: 200 })
+  })
+
+  it('keeps the time at which a key expires, even if the file is written slowly', async () => {
+    const source = await start(3)
+    const { net, members, all } = source
+    await all((key) => members[0].map.set(key, 1, { ttlMs: HOUR_MS }))
+    await net.settle(Promise.all([members[0].map.set('brief', 1, { ttlMs: 200_000 }), members[0].map.set('ever', 1)]))
+    const chunks: Uint8Array[] = []
+    await net.settle(members[0].map.backup((chunk) => net.sleep(chunks.push(chunk) && 8000)))
+    await net.settle(members[0].map.clear())
+    await net.advance(200_000)
+    expect(await restore(source, Buffer.concat(chunks), { mode: 'overwrite' })).toMatchObject({
+      restored: 201,
+      skipped: 1,
+    })
+    const leftMs = HOUR_MS - 200_000 - 8000 * chunks.length
+    for (const entry of await all((key) => members[1].map.getEntry(key))) expect(entry?.ttlMs).toBeCloseTo(leftMs, -3.5)
+    expect((await net.settle(members[1].map.getEntry('ever')))?.ttlMs).toBe(Infinity)
+  })
+
+  it('keeps sessions, counts and cached values what they were', async () => {
+    const source = await start(2)
+    const target = await start(2)
+    const adapters = ({ members: [{ map }] }: MapCluster) => ({
+      limits: new RateLimitStore(map, { prefix: 'login' }),
+      keyv: new KeyvStore(map),
+    })
+    const { limits, keyv } = adapters(source)
+    const sessions = sessionsOf(source)
+    await source.net.settle(
+      Promise.all([
+        sessions.set('guest', SESSION),
+        sessions.set('user', SESSION),
+        limits.increment('ip'),
+        keyv.set('k', 'v'),
+      ]),
+    )
+    await source.net.settle(sessions.get('user'))
+    await source.net.advance(1000)
+    await restore(target, await backUp(source))
+    const pages = await target.net.settle(Array.fromAsync((target.members[0].map as OpenShardedMap<unknown>).scan({})))
+    expect(Object.fromEntries(pages.flat().map(({ key, use }) => [key, use]))).toEqual({
+      guest: USES.unused,
+      user: USES.used,
+      'login|ip': USES.count,
+      '::k': USES.kept,
+    })
+    expect(await target.net.settle(sessionsOf(target).get('user'))).toMatchObject({ user: 'asha' })
+    expect(await target.net.settle(adapters(target).limits.increment('ip'))).toMatchObject({ totalHits: 2 })
+  })
+
+  describe.each(['merge', 'overwrite'] as const)('in the mode %s', (mode) => {
+    it('revives no session that was logged out or changed, even if the logout is forgotten', async () => {
+      const cluster = await start(3, { maxBytes: 200_000 }) // room for about 200 tombstones
+      const { net, all } = cluster
+      const sessions = sessionsOf(cluster)
+      await all((id) => sessions.set(id, SESSION))
+      const backup = await backUp(cluster)
+      await net.settle(Promise.all(KEYS.slice(1).map((id) => sessions.destroy(id))))
+      await net.settle(sessions.set('key-0', { ...SESSION, user: null }))
+      for (const round of [1, 2, 3]) await all((id) => sessions.destroy(`${round}-${id}`))
+      expect(await restore(cluster, backup, { mode })).toMatchObject({ restored: 0, superseded: 200 })
+      expect(await loggedIn(cluster)).toEqual(['key-0'])
+      expect(await net.settle(sessions.get('key-0'))).toMatchObject({ user: null })
+    })
+
+    it('revives no session when it is restored again into a new cluster', async () => {
+      const source = await start(1)
+      await source.all((id) => sessionsOf(source).set(id, SESSION))
+      const backup = await backUp(source)
+      const target = await start(1, { maxBytes: 200_000 })
+      await target.net.advance(60_000)
+      const sessions = sessionsOf(target)
+      await restore(target, backup, { mode })
+      expect(await loggedIn(target)).toEqual(KEYS)
+      await target.net.settle(Promise.all(KEYS.slice(1).map((id) => sessions.destroy(id))))
+      for (const round of [1, 2, 3]) await target.all((id) => sessions.destroy(`${round}-${id}`))
+      await restore(target, backup, { mode })
+      expect(await loggedIn(target)).toEqual(['key-0'])
+    })
+
+    it.for(['older first', 'newer first'])('carries logouts into a new cluster, with the %s', async (order) => {
+      const source = await start(1)
+      const sessions = sessionsOf(source)
+      await source.all((id) => sessions.set(id, SESSION))
+      const backups = [await backUp(source)]
+      await source.net.settle(sessions.destroy('key-0'))
+      backups.push(await backUp(source))
+      const target = await start(2)
+      sessionsOf(target)
+      for (const backup of order === 'older first' ? backups : backups.toReversed())
+        await restore(target, backup, { mode })
+      expect(await loggedIn(target)).toEqual(KEYS.slice(1))
+    })
+  })
+
+  it('evicts no live session, and says how many keys have not fitted', async () => {
+    const source = await start(1)
+    await source.all((id) => sessionsOf(source).set(`old-${id}`, SESSION))
+    const target = await start(1, { maxBytes: 220_000 })
+    await target.all((id) => sessionsOf(target).set(id, SESSION))
+    await expect(restore(target, await backUp(source))).rejects.toMatchObject({
+      code: 'ERR_STORE_FULL',
+      message: expect.stringMatching(/has room for \d+ keys, but not for \d+ more/),
+    })
+    await target.net.advance(5000)
+    expect(await loggedIn(target)).toEqual(KEYS)
+  })
+
+  it('is refused before anything changes if it is truncated or damaged', async () => {
+    const source = await start(2)
+    await source.net.settle(Promise.all(KEYS.slice(0, 8).map((key) => source.members[0].map.set(key, key))))
+    const backup = await backUp(source)
+    const target = await start(1)
+    for (let i = 15; i < backup.length; i++)
+      for (const broken of [backup.subarray(0, i), backup.with(i, (backup[i] as number) ^ 1)])
+        await expect(restore(target, broken)).rejects.toMatchObject({ code: 'ERR_CORRUPT' })
+    expect((await contents(target)).size).toBe(0)
+    expect(await restore(target, backup)).toMatchObject({ restored: 8 })
+  })
+
+  it('is refused by a store, by another map and with another codec, and a map refuses that of a store', async () => {
+    const net = virtualNetwork({ plugins: [shardedMap(), store()] })
+    const node = await net.createNode()
+    const map = node.shardedMap('m')
+    const replica = await node.store('m')
+    await net.settle(Promise.all([map.set('k', 1), replica.ready().then(() => replica.set('k', '1'))]))
+    await net.settle(Promise.all([map.backup('/map'), replica.backup('/store')]))
+    await expect(net.settle(replica.restore('/map'))).rejects.toThrow('is the backup of a map')
+    await expect(net.settle(map.restore('/store'))).rejects.toThrow('is the backup of a store')
+    const copy = node.shardedMap('copy')
+    await expect(net.settle(copy.restore('/map'))).rejects.toThrow('pass that name as fromMap')
+    expect(await net.settle(copy.restore('/map', { fromMap: 'm' }))).toMatchObject({ restored: 1 })
+    const text = node.shardedMap('text', { codec: 'text' })
+    await expect(net.settle(text.restore('/map', { fromMap: 'm' }))).rejects.toThrow('has the codec "structured"')
+    await net.settle(map.clear())
+    await expect(net.settle(map.backup('/map'))).rejects.toMatchObject({ code: 'ERR_REFUSED' })
+  })
+
+  it('reports its progress, and stops for a signal, a timeout or a closed map', async () => {
+    const cluster = await start(3)
+    const { net, members, all, codeOf } = cluster
+    const [{ map }] = members
+    await all((key) => map.set(key, key))
+    const progress: BackupProgress[] = []
+    const onProgress = (step: BackupProgress): void => void progress.push(step)
+    await restore(cluster, await backUp(cluster, { onProgress }), { onProgress })
+    expect(Object.values(Object.groupBy(progress, ({ phase }) => phase)).map((steps) => steps.at(-1))).toEqual(
+      ['backup', 'verify', 'restore'].map((phase) => ({ phase, records: 200, totalRecords: 200 })),
+    )
+    const stop = new AbortController()
+    await net.settle(map.backup('/m'))
+    expect(await codeOf(map.backup('/m', { signal: stop.signal, onProgress: () => stop.abort() }))).toBe('ERR_ABORTED')
+    expect(await net.settle(map.restore('/m'))).toMatchObject({ skipped: 200 })
+    net.pause(members[2].node)
+    expect(await codeOf(map.restore('/m', { timeoutMs: 500 }))).toBe('ERR_TIMEOUT')
+    const stuck = map.backup(() => new Promise(() => {}))
+    void net.sleep(20_000).then(() => map.close())
+    expect(await codeOf(stuck)).toBe('ERR_CLOSED')
+  })
+})

@@ -1,0 +1,178 @@
+import { encodeUtf8, isUint8Array, sameBytes } from 'hearsay-common'
+import { decodeText, encodeValue } from '../../plugin-api/codec.ts'
+import { writerFor } from '../ring/index.ts'
+import { digestOf, FORMS, type MapRecord } from './backup-records.ts'
+import type { Holder } from './holder.ts'
+import type { MapService } from './map-service.ts'
+import { checkRoom } from './memory.ts'
+import type { LocalShard } from './protocol/replicated-shards.ts'
+import { type Dot, Entry, sizeOf, USES } from './protocol/shard-copy.ts'
+import { shardOf } from './protocol/shards.ts'
+import { OUTCOMES, type Outcome, type RestoreRequest } from './restore-wire.ts'
+import { MAX_TTL_MS, MIN_TOMBSTONE_MS, NOTHING, REUSE_MARK } from './wire.ts'
+
+/** Builds a key's new entry. Undefined removes the key. */
+type Create = (dot: Dot) => Entry | undefined
+
+/**
+ * Applies records on the owner of their keys, and answers once all holders have the changes. A repeated request finds its
+ * own writes, and skips them.
+ * @throws {HearsayError} `ERR_UNAVAILABLE`, `ERR_FILE`, or the error with which the codec rejects an imported value.
+ */
+export async function serveRestore(
+  holder: Holder,
+  service: MapService,
+  request: RestoreRequest,
+  from: string,
+): Promise<Uint8Array> {
+  const { host, run } = holder.context
+  const { shards, problems } = holder
+  await new Promise<void>((resolve) => host.defer(resolve)) // or a restore into this node's own keys would starve its I/O
+  if (holder.isClosed) return NOTHING
+  host.reportLag()
+  const restorer = new Restorer(holder, service, request)
+  const outcomes = request.records.map(async (record): Promise<Outcome> => {
+    const id = shardOf(record.key)
+    const shard = run(() => (request.needsMerge && !shards.hasMergedWith(from, id) ? undefined : shards.open(id)))
+    if (shard === undefined && shards.isOverdue && shards.availabilityOf(id) === 'unavailable')
+      throw problems.unavailable()
+    if (shard === undefined) return 'retry'
+    const outcome = restorer.apply(shard, record)
+    const isCommitted = !shard.hasPending || (await new Promise((resolve) => shard.afterPending(resolve)))
+    return isCommitted ? outcome : 'retry'
+  })
+  const codes = (await Promise.all(outcomes)).map((outcome) => OUTCOMES.indexOf(outcome))
+  const writer = writerFor(service.codecName)
+  writer.raw(Uint8Array.from(codes))
+  return writer.toBytes()
+}
+
+/** Decides what each record of a request changes. README.md explains the rules. */
+class Restorer {
+  readonly #holder: Holder
+  readonly #service: MapService
+  readonly #request: RestoreRequest
+  readonly #now: number
+
+  constructor(holder: Holder, service: MapService, request: RestoreRequest) {
+    this.#holder = holder
+    this.#service = service
+    this.#request = request
+    this.#now = holder.context.host.elapsed()
+  }
+
+  apply(shard: LocalShard, record: MapRecord): Outcome {
+    const found = shard.get(record.key)
+    if (found?.isFinal === true) return record.form < FORMS.logout ? 'superseded' : 'skipped'
+    if (record.expiresAt <= this.#request.sentAt) return 'skipped'
+    const stored = found !== undefined && found.expiresAt > this.#now ? found : undefined
+    const current = stored?.isTombstone === true ? undefined : stored
+    if (record.form === FORMS.logout) return this.#logOut(shard, record, current)
+    if (record.form === FORMS.deleted) return this.#delete(shard, record, current)
+    if (current !== undefined) return this.#replace(shard, record, current)
+    const isSession = this.#isSession(record)
+    const mayBeLoggedOut = isSession && record.version > 0 && record.version <= this.#holder.shards.local.forgottenUntil
+    const wasImported = record.previous !== undefined && record.previous.expiresAt > this.#request.sentAt
+    const wasRemoved = stored !== undefined || hasHeld(shard, record) || wasImported || mayBeLoggedOut
+    if (wasRemoved && (isSession || !this.#request.overwrites)) return 'superseded'
+    return this.#set(shard, record, this.#encode(record), 'added')
+  }
+
+  #replace(shard: LocalShard, record: MapRecord, current: Entry): Outcome {
+    const value = this.#encode(record)
+    const isSame = sameBytes(value, current.value as Uint8Array)
+    // A session that has changed may have been logged out by `regenerate()`, or by removing its user.
+    const mayOverwrite = this.#request.overwrites && !this.#isSession(record) && !this.#isSession(current)
+    if (!mayOverwrite && !this.#isAsImported(record, current)) return isSame ? 'skipped' : 'superseded'
+    const isRenewedHere = isSame && this.#isSession(current) && current.expiresAt >= this.#expiryOf(record)
+    return isRenewedHere ? 'skipped' : this.#set(shard, record, value, isSame ? 'rewritten' : 'replaced')
+  }
+
+  #logOut(shard: LocalShard, record: MapRecord, current: Entry | undefined): Outcome {
+    const { shards } = this.#holder
+    const isReused = (entry: Entry): boolean => String(this.#decode(entry)).startsWith(REUSE_MARK)
+    if (current !== undefined && (!current.isEvictable || hasHeld(shard, record) || isReused(current))) return 'skipped'
+    if (current === undefined && shards.local.tombstones >= shards.account.maxTombstones) return 'skipped' // keep the newer ones
+    const expiresAt = Math.max(this.#expiryOf(record), current?.expiresAt ?? 0, this.#now + MIN_TOMBSTONE_MS)
+    const create: Create = (dot) => new Entry(dot, null, expiresAt)
+    return this.#write(shard, record.key, create, current === undefined ? 'skipped' : 'deleted')
+  }
+
+  #delete(shard: LocalShard, record: MapRecord, current: Entry | undefined): Outcome {
+    if (current === undefined) return 'skipped'
+    if (!this.#isAsImported(record, current)) return 'superseded'
+    return this.#write(shard, record.key, (dot) => this.#holder.tombstones.create(dot), 'deleted')
+  }
+
+  #set(shard: LocalShard, record: MapRecord, value: Uint8Array, outcome: Outcome): Outcome {
+    const create: Create = (dot) => new Entry(dot, value, this.#expiryOf(record), record.use, this.#now)
+    return this.#write(shard, record.key, create, outcome)
+  }
+
+  #write(shard: LocalShard, key: string, create: Create, outcome: Outcome): Outcome {
+    const { shards, context } = this.#holder
+    const stamp = shards.nextStamp(shard)
+    const entry = create(stamp)
+    const refusal = checkRoom(this.#holder, shard, key, entry)
+    if (refusal !== undefined) return refusal.code === 'ERR_BUSY' ? 'retry' : 'full'
+    if (entry?.isEvictable === true && this.#wouldEvict(entry, sizeOf(key, entry) - sizeOf(key, shard.get(key))))
+      return 'full'
+    if (this.#request.isDryRun) return outcome
+    this.#service.assertStorable(shard)
+    context.run(() => {
+      shards.write(shard, { ...stamp, entries: [[key, entry]], result: undefined })
+      if (entry?.isTombstone === true) shards.eviction.limitTombstones(shards.account.maxTombstones, 0)
+    })
+    return outcome
+  }
+
+  /** An ordinary write makes room by evicting other entries, but a restored session must not displace a live one. */
+  #wouldEvict({ use }: Entry, growth: number): boolean {
+    const { shards, purpose } = this.#holder
+    const pool = use === USES.used && purpose !== 'cache' ? 'sessions' : 'spare'
+    return growth > 0 && shards.account.exceeds(pool, shards.pending.bytes + growth)
+  }
+
+  /** Sessions and cached values look alike, so an evictable entry is a session unless the map is known to be a cache. */
+  #isSession({ use }: { readonly use: number }): boolean {
+    return (use === USES.unused || use === USES.used) && this.#holder.purpose !== 'cache'
+  }
+
+  /** Returns whether a key still has the value that the record's import has given it before. */
+  #isAsImported({ previous }: MapRecord, current: Entry): boolean {
+    if (previous === undefined) return false
+    const value = this.#decode(current)
+    if (isUint8Array(value)) return digestOf(value) === previous.digest
+    const texts = [typeof value === 'string' ? value : undefined, toJson(value)]
+    return texts.some((text) => text !== undefined && digestOf(encodeUtf8(text)) === previous.digest)
+  }
+
+  #expiryOf({ expiresAt }: MapRecord): number {
+    const ttlMs = expiresAt - this.#request.sentAt
+    return ttlMs > MAX_TTL_MS ? Infinity : this.#now + ttlMs
+  }
+
+  #encode({ form, value }: MapRecord): Uint8Array {
+    if (form === FORMS.encoded) return value
+    const given = form === FORMS.bytes ? value : decodeText(value)
+    return encodeValue(this.#service.codec, form === FORMS.json ? JSON.parse(given as string) : given).slice()
+  }
+
+  #decode(entry: Entry): unknown {
+    return this.#service.decode(entry.value as Uint8Array)
+  }
+}
+
+/** Returns whether a record was read from this very shard, and not from one that has since been lost. */
+function hasHeld(shard: LocalShard, { origin }: MapRecord): boolean {
+  return origin > 0 && origin === shard.copy.origin
+}
+
+/** Returns undefined for a value that JSON cannot represent, which no import has written. */
+function toJson(value: unknown): string | undefined {
+  try {
+    return JSON.stringify(value)
+  } catch {
+    return undefined
+  }
+}
