@@ -22,8 +22,9 @@ export interface BackupProgress {
 /** Options for `backup()` of a store or a sharded map. */
 export interface BackupOptions {
   /**
-   * Allows a backup that may lack keys: of a replica that has not caught up, or of a map with `requireQuorum: false`
-   * whose members are away. Also lets an empty backup replace any existing file. Default: false.
+   * Allows a backup that may lack keys: of a replica that has not caught up, of a map that loses keys meanwhile, or
+   * of a map with `requireQuorum: false` whose members are away. Also lets an empty backup replace any existing file.
+   * Default: false.
    */
   readonly force?: boolean | undefined
   /** Stops the operation when aborted. */

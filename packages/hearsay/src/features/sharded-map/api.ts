@@ -158,8 +158,9 @@ export interface ShardedMap<T = unknown> extends Handle<ShardedMapEvents> {
    * the call and has not changed since, even if members join, leave or crash meanwhile.
    *
    * @param target - The path of a file, which is replaced only by a complete backup, or a function that gets the chunks.
-   * @throws {HearsayError} `ERR_UNAVAILABLE` if some keys are only on members that are down; `ERR_REFUSED` if an empty
-   *   backup would replace one with keys; `ERR_FILE`; `ERR_DISK_FULL`; `ERR_TIMEOUT`; `ERR_ABORTED`; `ERR_CLOSED`.
+   * @throws {HearsayError} `ERR_UNAVAILABLE` if some keys are only on members that are down, or are lost meanwhile;
+   *   `ERR_REFUSED` if an empty backup would replace one with keys; `ERR_FILE`; `ERR_DISK_FULL`; `ERR_TIMEOUT`;
+   *   `ERR_ABORTED`; `ERR_CLOSED`.
    * @example
    * const node = await createNode({ plugins: [shardedMap()] })
    * const { keys } = await node.shardedMap('sessions').backup('sessions.backup')

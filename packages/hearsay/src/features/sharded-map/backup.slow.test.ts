@@ -13,6 +13,7 @@ import type { BackupOptions, BackupProgress, RestoreChange } from '../../index.t
 import { store } from '../../plugins.ts'
 import { virtualNetwork } from '../../testing/index.ts'
 import { type OpenShardedMap, type ShardedMapRestoreOptions, shardedMap } from './index.ts'
+import { backUpMap } from './inspect.ts'
 import { USES } from './protocol/shard-copy.ts'
 
 const HOUR_MS = 3_600_000
@@ -118,6 +119,45 @@ describe('the backup of a sharded map', () => {
       expect(await restore(cluster, backup, selection)).toMatchObject({ restored: 2 })
       expect(Object.fromEntries(await contents(cluster))).toEqual({ 'key-0': 'old', 'key-1': 'old', other: 'new' })
     })
+  })
+
+  it.for([
+    ['a crash without backups', { backups: 0 }],
+    ['a partition', AVAILABLE],
+  ] as const)('fails if keys are lost meanwhile through %s, and keeps the earlier file', async ([fault, options]) => {
+    const { net, members, all, add } = await start(4, options)
+    const [{ map, node }, ...others] = members
+    await all((key) => map.set(key, key))
+    await net.settle(map.backup('/m'))
+    const earlier = net.disk(node).readFile('/m')
+    const nodes = others.map((other) => other.node)
+    if (fault === 'a partition') net.partition([node], nodes)
+    else net.crash(others[0].node)
+    const [code, forced] = await net.settle(
+      Promise.all([
+        map.backup('/m').catch((error: { code: string }) => error.code),
+        map.backup('/partial', { force: true }),
+      ]),
+    )
+    expect(code).toBe('ERR_UNAVAILABLE')
+    expect(net.disk(node).readFile('/m')).toEqual(earlier)
+    expect(forced.keys).toBeLessThan(200)
+    await net.advance(1000)
+    // An earlier loss fails no backup, even if a member that joins hears of it only now.
+    let chunks = 0
+    const write = async (): Promise<unknown> =>
+      ++chunks === 1 && (await add(options, { join: node.address })).map.ready()
+    expect(await net.settle(map.backup(write))).toMatchObject({ keys: forced.keys })
+  })
+
+  it('fails if keys are lost between two pages, also outside the ring', async () => {
+    const { net, members, all, codeOf } = await start(3, { backups: 0 })
+    await all((key) => members[0].map.set(key, 'x'.repeat(20_000)))
+    const outsider = await net.createNode({ join: members[0].node.address, plugins: [shardedMap()] })
+    await net.advance(1000)
+    let chunks = 0
+    const write = (): unknown => ++chunks === 2 && net.crash(members[2].node)
+    expect(await codeOf(backUpMap(outsider, 'm', write, {}))).toBe('ERR_UNAVAILABLE')
   })
 
   it('tells lost keys from deleted ones', async () => {

@@ -48,6 +48,15 @@ export class MapFindings {
     return new HearsayError('ERR_UNAVAILABLE', `${problem} (${this.#listAwaited()}): ${this.#advice}`)
   }
 
+  /** Returns the error for a backup during which the map has lost keys. */
+  lostMeanwhile(): HearsayError {
+    const problem = `${this.#context.settings.subject} has lost keys during the backup, because their holders are gone or unreachable`
+    return new HearsayError(
+      'ERR_UNAVAILABLE',
+      `${problem}: keep the earlier backup, and write the next to another file`,
+    )
+  }
+
   /**
    * Checks that a deletion of all keys has reached every copy. Call it after that deletion.
    * @throws {HearsayError} `ERR_UNAVAILABLE` if a missing member may bring some back.

@@ -60,6 +60,8 @@ export class Holder extends BaseRing<ShardedMapEvents> {
   beforeHandOver: ((limits: WaitOptions) => Promise<void> | undefined) | undefined
   /** Called while this node has no quorum, and knows that. */
   onRefusing: (() => void) | undefined
+  /** When this node has last learned that keys were lost, by `host.now()`. */
+  lastLossAt: number = Number.NEGATIVE_INFINITY
   readonly #replication: Replication
   /** The silent members whose addresses refused a connection while the map was new. */
   readonly #refused = new Set<number>()
@@ -332,7 +334,8 @@ export class Holder extends BaseRing<ShardedMapEvents> {
   }
 
   #onLoss(members: readonly string[]): void {
-    const { ownership, warn } = this.context
+    const { host, ownership, warn } = this.context
+    this.lastLossAt = host.now()
     // Report no loss if all members are stopping, because each member reports its own keys as it leaves.
     if (this.phase !== 'open' && ownership.placement.candidates.length === 0) return
     const cause = this.requiresQuorum ? 'are gone' : 'are gone or unreachable'

@@ -47,8 +47,8 @@ export async function writeMapBackup(
   return whileOpen(access, (subject) =>
     writeBackup(subject, target, options, (signal) =>
       subject.pending.run(async () => {
+        const limits = { signal, strictSince: options.force === true ? undefined : access.host.now() }
         const route = await access.route(signal)
-        const limits = { signal, strict: options.force !== true }
         const details = await new Owners(subject, route, { signal }).codec()
         let expectedRecords = 0
         for await (const { count } of scanPages(route, SCANS.size, limits)) expectedRecords += count

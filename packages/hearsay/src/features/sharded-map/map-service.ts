@@ -26,6 +26,7 @@ import {
   USES,
 } from './protocol/shard-copy.ts'
 import { shardOf } from './protocol/shards.ts'
+import { type SignInRole, signInRoleOf } from './sign-ins.ts'
 import {
   type Batch,
   CONDITIONS,
@@ -264,7 +265,7 @@ export class MapService {
         const outcome =
           type === OPERATIONS.count
             ? this.#count(key, operation, entry, stamp, now)
-            : this.#apply(operation, entry, stamp, now)
+            : this.#apply(key, operation, entry, stamp, now)
         if (writer.length + outcome.response.length > MAX_RESULT_BYTES - 8) break
         if ('entry' in outcome) {
           if (!isLazyBatch) this.assertStorable(shard)
@@ -374,7 +375,7 @@ export class MapService {
   }
 
   /** @param stored - The key's entry or tombstone, unless that has expired. */
-  #apply(operation: Operation, stored: Entry | undefined, dot: Dot, now: number): Outcome {
+  #apply(key: string, operation: Operation, stored: Entry | undefined, dot: Dot, now: number): Outcome {
     const { type, ttlMs, argument } = operation
     const current = stored?.isTombstone === true ? undefined : stored
     const existed = current === undefined ? NO : YES
@@ -399,7 +400,7 @@ export class MapService {
       if (!isNeeded) return { response: existed }
       return { response: YES, entry: new Entry(dot, current.value, now + ttlMs, current.use, now) }
     }
-    if (type === OPERATIONS.destroy || (type === OPERATIONS.revoke && this.#holder.purpose === 'sessions')) {
+    if (type === OPERATIONS.destroy || (type === OPERATIONS.revoke && this.#endsSession(key, current))) {
       // A session that is absent here may exist on the other side of a partition, with an unknown TTL. The tombstone
       // then lasts for `ttlMs`, which is the longest TTL that the session store has used.
       const isUnknown = current === undefined && type === OPERATIONS.destroy && this.#shards.mayBeSplit
@@ -412,6 +413,19 @@ export class MapService {
       return { response: YES, entry: undefined }
     const entry = stored?.isFinal === true ? undefined : this.#holder.tombstones.create(dot) // the other side may have the key
     return entry === undefined && current === undefined ? { response: NO } : { response: existed, entry }
+  }
+
+  #endsSession(key: string, current: Entry | undefined): boolean {
+    return this.#holder.purpose === 'sessions' || this.signInRoleOf(key, current?.value) === 'session'
+  }
+
+  /** See {@link signInRoleOf}. A value that cannot be decoded has no role. */
+  signInRoleOf(key: string, bytes: Uint8Array | undefined): SignInRole | undefined {
+    try {
+      return bytes && signInRoleOf(key, this.decode(bytes))
+    } catch {
+      return undefined
+    }
   }
 
   /** Returns the value that a `save` stores: with a new {@link REUSE_MARK} after a logout, and else with the current one. */

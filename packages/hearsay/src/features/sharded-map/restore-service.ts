@@ -9,6 +9,7 @@ import type { LocalShard } from './protocol/replicated-shards.ts'
 import { type Dot, Entry, sizeOf, USES } from './protocol/shard-copy.ts'
 import { shardOf } from './protocol/shards.ts'
 import { OUTCOMES, type Outcome, type RestoreRequest } from './restore-wire.ts'
+import type { SignInRole } from './sign-ins.ts'
 import { MAX_TTL_MS, MIN_TOMBSTONE_MS, NOTHING, REUSE_MARK } from './wire.ts'
 
 /** Builds a key's new entry. Undefined removes the key. */
@@ -70,28 +71,32 @@ class Restorer {
     if (record.form === FORMS.logout) return this.#logOut(shard, record, current)
     if (record.form === FORMS.deleted) return this.#delete(shard, record, current)
     if (current !== undefined) return this.#replace(shard, record, current)
-    const isSession = this.#isSession(record)
-    const mayBeLoggedOut = isSession && record.version > 0 && record.version <= this.#holder.shards.local.forgottenUntil
+    const value = this.#encode(record)
+    const mayBeLoggedOut = record.version > 0 && record.version <= this.#holder.shards.local.forgottenUntil
     const wasImported = record.previous !== undefined && record.previous.expiresAt > this.#request.sentAt
-    const wasRemoved = stored !== undefined || hasHeld(shard, record) || wasImported || mayBeLoggedOut
-    if (wasRemoved && (isSession || !this.#request.overwrites)) return 'superseded'
-    return this.#set(shard, record, this.#encode(record), 'added')
+    const wasRemoved = stored !== undefined || hasHeld(shard, record) || wasImported
+    if (wasRemoved && !(this.#request.overwrites && this.#roleOf(record, value) === undefined)) return 'superseded'
+    if (mayBeLoggedOut && this.#roleOf(record, value) === 'session') return 'superseded'
+    return this.#set(shard, record, value, 'added')
   }
 
   #replace(shard: LocalShard, record: MapRecord, current: Entry): Outcome {
     const value = this.#encode(record)
     const isSame = sameBytes(value, current.value as Uint8Array)
     // A session that has changed may have been logged out by `regenerate()`, or by removing its user.
-    const mayOverwrite = this.#request.overwrites && !this.#isSession(record) && !this.#isSession(current)
+    const currentRole = (): SignInRole | undefined => this.#roleOf({ key: record.key, use: current.use }, current.value)
+    const mayOverwrite = this.#request.overwrites && (this.#roleOf(record, value) ?? currentRole()) === undefined
     if (!mayOverwrite && !this.#isAsImported(record, current)) return isSame ? 'skipped' : 'superseded'
-    const isRenewedHere = isSame && this.#isSession(current) && current.expiresAt >= this.#expiryOf(record)
+    const isRenewedHere = isSame && currentRole() === 'session' && current.expiresAt >= this.#expiryOf(record)
     return isRenewedHere ? 'skipped' : this.#set(shard, record, value, isSame ? 'rewritten' : 'replaced')
   }
 
   #logOut(shard: LocalShard, record: MapRecord, current: Entry | undefined): Outcome {
     const { shards } = this.#holder
     const isReused = (entry: Entry): boolean => String(this.#decode(entry)).startsWith(REUSE_MARK)
-    if (current !== undefined && (!current.isEvictable || hasHeld(shard, record) || isReused(current))) return 'skipped'
+    const isSession = (entry: Entry): boolean =>
+      entry.isEvictable || this.#service.signInRoleOf(record.key, entry.value) === 'session'
+    if (current !== undefined && (!isSession(current) || hasHeld(shard, record) || isReused(current))) return 'skipped'
     if (current === undefined && shards.local.tombstones >= shards.account.maxTombstones) return 'skipped' // keep the newer ones
     const expiresAt = Math.max(this.#expiryOf(record), current?.expiresAt ?? 0, this.#now + MIN_TOMBSTONE_MS)
     const create: Create = (dot) => new Entry(dot, null, expiresAt)
@@ -134,8 +139,9 @@ class Restorer {
   }
 
   /** Sessions and cached values look alike, so an evictable entry is a session unless the map is known to be a cache. */
-  #isSession({ use }: { readonly use: number }): boolean {
-    return (use === USES.unused || use === USES.used) && this.#holder.purpose !== 'cache'
+  #roleOf({ key, use }: Pick<MapRecord, 'key' | 'use'>, value: Uint8Array | undefined): SignInRole | undefined {
+    const isSession = (use === USES.unused || use === USES.used) && this.#holder.purpose !== 'cache'
+    return isSession ? 'session' : this.#service.signInRoleOf(key, value)
   }
 
   /** Returns whether a key still has the value that the record's import has given it before. */

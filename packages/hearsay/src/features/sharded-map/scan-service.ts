@@ -27,7 +27,9 @@ export async function serveScan(holder: Holder, request: ScanRequest, from: stri
   const refused = run(() => page.fill(from))
   const { shards, problems } = holder
   const isLost = refused !== undefined && shards.isOverdue && shards.availabilityOf(refused) === 'unavailable'
-  if (isLost || (request.isStrict && refused === undefined && shards.awaited.length > 0)) throw problems.unavailable()
+  if (isLost || (request.strictMs > 0 && refused === undefined && shards.awaited.length > 0))
+    throw problems.unavailable()
+  if (host.now() - holder.lastLossAt < request.strictMs) throw problems.lostMeanwhile()
   return (await Promise.all(page.deletions)).includes(false) ? NOTHING : page.toBytes()
 }
 

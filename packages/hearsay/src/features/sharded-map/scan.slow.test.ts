@@ -135,3 +135,12 @@ describe('reading many keys of a sharded map', () => {
     expect(map.holder.shards.local.get(shardOf(key))?.hasPending).toBe(true)
   })
 })
+
+it('refuses a pattern or a list in place of the options of clear(), and deletes nothing', async () => {
+  const { net, members, codeOf } = await start(1)
+  const [{ map }] = members
+  await net.settle(map.set('kept', 1))
+  for (const given of [/^user:/, new Set(['user:asha']), new Map([['prefix', 'user:']]), map.keys({ prefix: 'user:' })])
+    expect(await codeOf(map.clear(given as object))).toBe('ERR_BAD_OPTION')
+  expect(await net.settle(map.size())).toBe(1)
+})

@@ -35,10 +35,10 @@ export interface ScanOptions extends RequestOptions {
   /** Whether to read the values too. */
   readonly values?: boolean | undefined
   /**
-   * Whether a map with `requireQuorum: false` fails with `ERR_UNAVAILABLE` while some keys are only on members that are
-   * away. By default, such a map leaves those keys out, as its `get()` does.
+   * Makes the scan fail with `ERR_UNAVAILABLE` if the map has lost keys since this time of `ScanRoute.now()`, or while
+   * some keys are only on members that are away. By default, a scan leaves out the keys that `get()` does not find.
    */
-  readonly strict?: boolean | undefined
+  readonly strictSince?: number | undefined
 }
 
 /** How a scan reaches the owners of a map, from inside its ring or from outside. */
@@ -81,7 +81,7 @@ export async function* scanPages(route: ScanRoute, kind: number, options: ScanOp
       const request = encodeScan(route.map, {
         kind,
         prefix: options.prefix ?? '',
-        isStrict: options.strict === true,
+        strictMs: options.strictSince === undefined ? 0 : Math.ceil(route.now() - options.strictSince) + 1,
         needsMerge: route.needsMerge(owner),
         after: remaining.get(shards[0] as number),
         shards,
@@ -121,7 +121,8 @@ function assign(remaining: Remaining, placement: Placement | undefined): [owner:
 export interface ScanRequest {
   readonly kind: number
   readonly prefix: string
-  readonly isStrict: boolean
+  /** The time since `ScanOptions.strictSince`, or 0. */
+  readonly strictMs: number
   readonly needsMerge: boolean
   /** The key of the first shard after which the scan continues. */
   readonly after: string | undefined
@@ -129,9 +130,9 @@ export interface ScanRequest {
   readonly shards: readonly number[]
 }
 
-function encodeScan(map: string, { kind, prefix, isStrict, needsMerge, after, shards }: ScanRequest): Uint8Array {
+function encodeScan(map: string, { kind, prefix, strictMs, needsMerge, after, shards }: ScanRequest): Uint8Array {
   const writer = writerFor(map)
-  for (const number of [kind, isStrict, needsMerge, after !== undefined]) writer.integer(Number(number))
+  for (const number of [kind, strictMs, needsMerge, after !== undefined]) writer.integer(Number(number))
   if (after !== undefined) writer.text(after)
   writer.text(prefix)
   for (let i = 0; i < shards.length; i++) writer.integer((shards[i] as number) - (shards[i - 1] ?? 0))
@@ -142,14 +143,14 @@ function encodeScan(map: string, { kind, prefix, isStrict, needsMerge, after, sh
 export function readScan(from: ByteReader): ScanRequest {
   const flag = (): boolean => from.integer('a flag', 0, 1) === 1
   const kind = from.integer('a kind of scan', SCANS.keys, SCANS.backup)
-  const isStrict = flag()
+  const strictMs = from.integer('a duration')
   const needsMerge = flag()
   const after = flag() ? readKey(from) : undefined
   const prefix = readKey(from)
   const shards: number[] = []
   for (let id = 0; !from.isAtEnd; shards.push(id))
     id += from.integer('a shard', Math.min(1, shards.length), SHARD_COUNT - 1 - id)
-  return { kind, prefix, isStrict, needsMerge, after, shards }
+  return { kind, prefix, strictMs, needsMerge, after, shards }
 }
 
 /**
