@@ -49,14 +49,16 @@ export async function startVisit(flags: VisitFlags, isLocal = false): Promise<Vi
   }
   node.on('fail', closeIfDeserted).on('leave', closeIfDeserted)
   let signals = 0
+  let isInterrupted = false
   const stopListening = onTerminationSignals((signal) => {
     if (++signals > 1) process.exit(EXIT.interrupted)
-    if (process.listenerCount(signal) === 1) void agent.leave() // a command with a listener ends by itself
+    isInterrupted = process.listenerCount(signal) === 1 // a command with a listener ends by itself, with its own code
+    if (isInterrupted) void agent.leave()
   })
   const end = async (): Promise<void> => {
     const { unconfirmed } = await agent.leave().finally(stopListening)
     if (isDeserted) throw new CliError(EXIT.unreachable, 'no member of the cluster is reachable any more')
-    if (signals > 0) throw new CliError(EXIT.interrupted, 'interrupted')
+    if (isInterrupted) throw new CliError(EXIT.interrupted, 'interrupted')
     if (unconfirmed[0] !== undefined) throw new CliError(EXIT.partial, escapeForTerminal(unconfirmed[0].message))
   }
   return { agent, end }
