@@ -5,7 +5,12 @@ export interface RedisFormat {
   readonly kind: ImportKind
   /** What the library puts before its keys by default. */
   readonly fromPrefix: string
-  /** Returns the prefix and the key under which hearsay's adapter looks for a Redis key without its prefix. */
+  /** What the library itself adds to the configured prefix, so that users may not know of it. */
+  readonly separator?: string
+  /**
+   * Returns the prefix and the key under which hearsay's adapter looks for a Redis key without its prefix.
+   * @throws {Error} If the key shows that the prefix is incomplete.
+   */
   place(rest: string, fromPrefix: string, toPrefix: string | undefined): [prefix: string, key: string]
 }
 
@@ -17,18 +22,38 @@ const plain = (kind: ImportKind, fromPrefix = ''): RedisFormat => ({
 const keyv = (kind: ImportKind): RedisFormat => ({
   kind,
   fromPrefix: 'keyv::',
-  place: (rest, fromPrefix, toPrefix = fromPrefix.replace(/::$/, '')) => [toPrefix, rest],
+  separator: '::',
+  place: (rest, fromPrefix, toPrefix = fromPrefix.replace(/::$/, '')) => [toPrefix, whole(rest, fromPrefix, '::')],
 })
+const samePrefix: RedisFormat['place'] = (rest, fromPrefix, toPrefix = fromPrefix) => [toPrefix, rest]
+
+/** Refuses a key that starts with the end of its prefix, because the application would never find it. */
+function whole(rest: string, fromPrefix: string, separator: string): string {
+  if (!rest.startsWith(':') || fromPrefix.endsWith(separator)) return rest
+  throw new Error(`its prefix has a further colon: pass --from-prefix "${fromPrefix}:"`)
+}
+
+/** Returns the prefix in Redis. One that ends in a letter or a digit gets the library's separator. */
+export function fromPrefixOf({ fromPrefix, separator = '' }: RedisFormat, given: string = fromPrefix): string {
+  return /[\p{L}\p{N}]$/u.test(given) ? given + separator : given
+}
 
 /** The values of `hearsay map import --as`. */
 export const REDIS_FORMATS: Readonly<Record<string, RedisFormat>> = {
-  'connect-redis': plain('session', 'sess:'),
+  'connect-redis': {
+    kind: 'session',
+    fromPrefix: 'sess:',
+    place: (rest, fromPrefix) => ['', whole(rest, fromPrefix, ':')],
+  },
+  'better-auth': { kind: 'better-auth', fromPrefix: 'better-auth:', place: samePrefix },
+  unstorage: { kind: 'unstorage', fromPrefix: '', separator: ':', place: samePrefix },
   keyv: keyv('keyv'),
   'keyv-cache': keyv('cache'),
   'rate-limit-redis': plain('count', 'rl:'),
   'rate-limiter-flexible': {
     kind: 'count',
     fromPrefix: 'rlflx:',
+    separator: ':',
     place: (rest, fromPrefix, toPrefix = fromPrefix.replace(/:$/, '')) => [
       `flexible ${toPrefix}`,
       `${toPrefix}:${rest}`,

@@ -3,6 +3,7 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { mkdtempDisposableSync } from 'node:fs'
+import { redisStorage } from '@better-auth/redis-storage'
 import fastifyRateLimit from '@fastify/rate-limit'
 import KeyvRedis from '@keyv/redis'
 import { RedisStore } from 'connect-redis'
@@ -10,17 +11,21 @@ import express from 'express'
 import session, { type Store } from 'express-session'
 import Fastify from 'fastify'
 import { createNode } from 'hearsay'
+import { hearsayStorage } from 'hearsay/better-auth'
 import { RateLimitStore } from 'hearsay/express-rate-limit'
 import { SessionStore } from 'hearsay/express-session'
 import { createStore } from 'hearsay/fastify-rate-limit'
 import { KeyvStore } from 'hearsay/keyv'
 import { shardedMap } from 'hearsay/plugins'
 import { RateLimiterHearsay } from 'hearsay/rate-limiter-flexible'
+import { hearsayDriver } from 'hearsay/unstorage'
 import { Redis } from 'ioredis'
 import { Keyv } from 'keyv'
 import { RedisStore as RedisLimitStore } from 'rate-limit-redis'
 import { RateLimiterRedis } from 'rate-limiter-flexible'
 import { createClient } from 'redis'
+import { createStorage } from 'unstorage'
+import redisDriver from 'unstorage/drivers/redis'
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { CertificateAuthority } from '../../../../../test/support/certificates.ts'
 import { TestProcess } from '../../../../../test/support/child-process.ts'
@@ -69,7 +74,12 @@ async function startCluster() {
     '--http',
     agent.httpAddress as string,
   ]
-  return { map, command, run: (...args: Parameters<typeof command>) => runCli(command(...args)) }
+  return {
+    map,
+    seed: nodes[0].address,
+    command,
+    run: (...args: Parameters<typeof command>) => runCli(command(...args)),
+  }
 }
 
 /** Starts an Express application. Returns a function that sends a request with a cookie. */
@@ -151,6 +161,21 @@ describe('hearsay map import', { timeout: 60_000 }, () => {
     expect(await users(leaves, changes, moved, late)).toEqual(['nobody', 'benjamin', 'on-the-new-side', 'dara'])
   })
 
+  it('ends --follow with its own exit code without an agent too', async () => {
+    const { seed, url, logIn, users } = await startMigration()
+    await logIn('asha')
+    const args = ['map', 'import', 'm', '--from', url, '--as', 'connect-redis', '--follow', '--join', seed]
+    const follower = new TestProcess(process.execPath, [HEARSAY, ...args])
+    onTestFinished(() => follower.kill())
+    await waitUntil('the first pass has ended', () => follower.output.includes('following Redis'), {
+      seen: () => follower.output,
+    })
+    const late = await logIn('ben')
+    process.kill(follower.pid, 'SIGINT')
+    await follower.exited
+    expect([follower.child.exitCode, ...(await users(late))]).toEqual([0, 'ben'])
+  })
+
   it('logs nobody out when Redis goes away while it follows', async () => {
     const { run, url, server, map, logIn, users } = await startMigration()
     const cookie = await logIn('asha')
@@ -172,6 +197,77 @@ describe('hearsay map import', { timeout: 60_000 }, () => {
     const next = new Keyv(new KeyvStore(map, { evict: format === 'keyv-cache' }), { namespace: 'users' })
     expect(await next.get(['asha', long])).toEqual([{ plan: 'team' }, Buffer.from('tea')])
     expect((await map.getEntry('users::users:asha'))?.ttlMs).toBeCloseTo(HOUR_MS, -5.5)
+  })
+
+  it('gives Better Auth its sessions, codes and counts, and undoes no sign-out', async () => {
+    const { url, redis } = await startRedis()
+    const { run, map } = await startCluster()
+    const [old, next] = [redisStorage({ client: redis as never }), hearsayStorage(map)]
+    const values = {
+      token: JSON.stringify({ session: { token: 'token' } }),
+      'revoked-sessions-before-asha': '1700000000000',
+      'verification:a|b': '{"value":"123456"}',
+      [`verification:${'v'.repeat(2000)}`]: '{}',
+    }
+    const counts = ['::1|/sign-in/email', `::1|/${'p'.repeat(2000)}`]
+    for (const [key, value] of Object.entries(values)) await old.set(key, value, 3600)
+    for (const key of [...counts, ...counts]) await old.increment(key, 3600)
+    expect(await run(url, 'better-auth')).toMatchObject({ code: 0, stderr: '' })
+    expect(await Promise.all(Object.keys(values).map(next.get))).toEqual(Object.values(values))
+    expect(await Promise.all(counts.map((key) => next.increment(key, 3600)))).toEqual([3, 3])
+    expect((await map.getEntry('better-auth:token'))?.ttlMs).toBeCloseTo(HOUR_MS, -5.5)
+
+    await next.delete('token')
+    expect((await run(url, 'better-auth', '--overwrite')).code).toBe(0)
+    expect(await next.get('token')).toBeNull()
+  })
+
+  it.for([
+    ['', [], ''],
+    ['app', ['--from-prefix', 'app:'], 'app'],
+    ['app', ['--from-prefix', 'app'], 'app'],
+    ['app', ['--from-prefix', 'app:', '--to-prefix', 'new/data'], 'new/data'],
+  ] as const)('gives unstorage its items, from the base "%s" with %j', async ([from, flags, to]) => {
+    const { url } = await startRedis()
+    const { run, map } = await startCluster()
+    const old = createStorage({ driver: redisDriver({ url, base: from }) })
+    const long = `pages:${'k'.repeat(2000)}`
+    await Promise.all([old.setItem('users:asha', { plan: 'team' }), old.setItem(long, 'text')])
+    await old.setItemRaw('logo', Buffer.of(255))
+    await old.dispose()
+    expect(await run(url, 'unstorage', ...flags)).toMatchObject({ code: 0, stderr: '' })
+    const next = createStorage({ driver: hearsayDriver(map, { base: to }) })
+    expect((await next.getKeys()).sort()).toEqual(['logo', long, 'users:asha'])
+    expect([await next.getItem('users:asha'), await next.getItem(long), await next.getItemRaw('logo')]).toEqual([
+      { plan: 'team' },
+      'text',
+      Buffer.of(255),
+    ])
+  })
+
+  it('takes a prefix of Keyv or rate-limiter-flexible without its colons', async () => {
+    const { url, redis } = await startRedis()
+    const { run, map } = await startCluster()
+    for (const namespace of ['users', 'users2']) {
+      const old = new Keyv(new KeyvRedis(url), { namespace })
+      await old.set('asha', namespace)
+      await old.disconnect()
+    }
+    const settings = { keyPrefix: 'login', points: 5, duration: 3600 }
+    await new RateLimiterRedis({ ...settings, storeClient: redis }).consume('asha', 3)
+    expect((await run(url, 'keyv', '--from-prefix', 'users')).stdout).toMatch(/^imported\t1\n/)
+    expect((await run(url, 'rate-limiter-flexible', '--from-prefix', 'login')).code).toBe(0)
+    expect(await new Keyv(new KeyvStore(map), { namespace: 'users' }).get('asha')).toBe('users')
+    const next = new RateLimiterHearsay({ ...settings, storeClient: map })
+    expect(await next.consume('asha')).toMatchObject({ consumedPoints: 4 })
+  })
+
+  it('refuses a key of connect-redis whose id would keep a part of the prefix', async () => {
+    const { run, url, map, logIn } = await startMigration()
+    await logIn('asha')
+    const result = await run(url, 'connect-redis', '--from-prefix', 'sess')
+    expect(result).toMatchObject({ code: 4, stderr: expect.stringContaining('pass --from-prefix "sess:"') })
+    expect(await map.size()).toBe(0)
   })
 
   it('lets rate limiters continue their counts and bans', async () => {

@@ -10,7 +10,7 @@ import { CliError, EXIT } from '../exit-codes.ts'
 import { ProgressBar } from '../output/progress.ts'
 import { rethrowFileError } from '../store/file-errors.ts'
 import { untilInterrupted } from '../until-interrupted.ts'
-import { REDIS_FORMATS, type RedisFormat } from './redis-formats.ts'
+import { fromPrefixOf, REDIS_FORMATS, type RedisFormat } from './redis-formats.ts'
 import { type RedisEntry, RedisSource } from './redis-source.ts'
 import { printCounts, type RestoreFlags, uploadBackup } from './upload.ts'
 
@@ -70,7 +70,7 @@ class RedisImport {
     this.#map = map
     this.#flags = flags
     this.#format = REDIS_FORMATS[flags.as] as RedisFormat
-    this.#fromPrefix = flags.fromPrefix ?? this.#format.fromPrefix
+    this.#fromPrefix = fromPrefixOf(this.#format, flags.fromPrefix)
     this.#pattern = flags.match ?? `${this.#fromPrefix.replaceAll(/[*?[\]\\]/g, '\\$&')}*`
     this.#import = new MapImport(this.#format.kind, { follows: flags.follow === true, clock: Date })
     if (this.#format.kind === 'session' && flags.toPrefix !== undefined)

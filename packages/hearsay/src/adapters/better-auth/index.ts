@@ -1,6 +1,6 @@
 /** hearsay/better-auth: a secondary storage for Better Auth's sessions, verification codes and rate limits, without Redis. */
 import { badOption, checkOptions } from 'hearsay-common'
-import { type ShardedMapSource, STORE_TIMEOUT } from '../../features/sharded-map/index.ts'
+import { authKey, type ShardedMapSource, STORE_TIMEOUT } from '../../features/sharded-map/index.ts'
 import { KeySpace } from '../key-value/key-space.ts'
 
 /** Options for {@link hearsayStorage}. */
@@ -55,14 +55,14 @@ export function hearsayStorage(map: ShardedMapSource, options: AuthStorageOption
     isSession,
   })
   return {
-    get: async (key) => toText(await space.get(escapeKey(key))),
-    getAndDelete: async (key) => toText(await space.take(escapeKey(key))),
+    get: async (key) => toText(await space.get(authKey(key))),
+    getAndDelete: async (key) => toText(await space.take(authKey(key))),
     async increment(key, ttl) {
       if (!(ttl > 0)) throw badOption(`a rate limit's window must be a number of seconds above 0, but is ${ttl}`)
-      return space.count(escapeKey(key), 1000 * ttl)
+      return space.count(authKey(key), 1000 * ttl)
     },
-    set: async (key, value, ttl = 0) => space.set(escapeKey(key), value, 1000 * ttl),
-    delete: async (key) => space.delete(escapeKey(key)),
+    set: async (key, value, ttl = 0) => space.set(authKey(key), value, 1000 * ttl),
+    delete: async (key) => space.delete(authKey(key)),
     listKeys: async () => (await space.keys('')).map(unescapeKey),
     clear: () => space.clear(''),
   }
@@ -76,14 +76,7 @@ function isSession(key: string, value: unknown): boolean {
   }
 }
 
-/**
- * A count's key is `ADDRESS|PATH`, but a full map takes the text before the last `|` for the name of a limiter. Moving
- * the `|` to the front puts all counts into one limiter, so a flood of them cannot evict the counts of other limiters.
- */
-function escapeKey(key: string): string {
-  return key.includes('|') ? `|${key.replaceAll('%', '%25').replaceAll('|', '%7C')}` : key
-}
-
+/** The inverse of `authKey()`. */
 function unescapeKey(key: string): string {
   return key.startsWith('|') ? key.slice(1).replace(/%25|%7C/g, decodeURIComponent) : key
 }

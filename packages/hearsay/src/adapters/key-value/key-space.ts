@@ -1,16 +1,18 @@
-import { encodeUtf8, hasLoneSurrogate, HearsayError } from 'hearsay-common'
+import { HearsayError } from 'hearsay-common'
 import {
   type CallOptions,
   CONDITIONS,
   COUNTS,
-  fitKey,
   forEachEntry,
-  HASHED,
+  headOf,
+  LONG_KEY_MARK,
   MAX_TTL_MS,
   OPERATIONS,
   type OpenShardedMap,
   type ScannedEntry,
   type ShardedMapSource,
+  spaceKey,
+  spaceValue,
   StoreMap,
 } from '../../features/sharded-map/index.ts'
 import { DEFAULT_TIMEOUT_MS, DELETE, writeEntry } from './write-entry.ts'
@@ -30,11 +32,6 @@ export interface KeySpaceOptions {
   /** Whether an entry with the prefix belongs to another user of the map, and is neither listed nor cleared. */
   isForeign?(entry: ScannedEntry): boolean
 }
-
-const MAX_KEY_BYTES = 1024
-/** A key that does not fit becomes its first characters, this mark and its hash, so that a scan by prefix finds it. */
-const MARK = ` ${HASHED}`
-const HEAD = /^\P{Surrogate}{0,200}/u
 
 /**
  * The keys of a sharded map that have one prefix, with the semantics of Redis's strings. A key of the map is the prefix
@@ -69,7 +66,7 @@ export class KeySpace {
     const name = this.#nameOf(key)
     const isSession = options.mayBeSession(key) && options.isSession(key, value)
     const condition = isSession ? CONDITIONS.notDestroyed : CONDITIONS.always
-    const wrap = (): unknown => (name.includes(MARK) ? [options.prefix + key, value] : value)
+    const wrap = (): unknown => spaceValue(name, options.prefix + key, value)
     return this.#map.use((map) =>
       writeEntry(map, { library, name, value: wrap, ttlMs, evicts, condition }, this.#limits),
     )
@@ -117,11 +114,7 @@ export class KeySpace {
   }
 
   #nameOf(key: string): string {
-    const name = this.#options.prefix + key
-    const isShort = 3 * name.length <= MAX_KEY_BYTES
-    const isPlain = !name.includes(MARK) && !hasLoneSurrogate(name)
-    if (isPlain && (isShort || encodeUtf8(name).length <= MAX_KEY_BYTES)) return name
-    return `${headOf(name)} ${fitKey(HASHED + name)}`
+    return spaceKey(this.#options.prefix + key)
   }
 
   #delete(map: OpenShardedMap<unknown>, name: string, key: string | undefined, version?: number): Promise<boolean> {
@@ -142,7 +135,9 @@ export class KeySpace {
     return this.#map.use((map) =>
       forEachEntry(map.scan({ prefix: headOf(wanted), timeoutMs }), async (entry) => {
         if (options.isForeign?.(entry) === true) return
-        const stored = entry.key.includes(MARK) ? (await map.peek(entry.key, this.#limits, false))?.value : [entry.key]
+        const stored = entry.key.includes(LONG_KEY_MARK)
+          ? (await map.peek(entry.key, this.#limits, false))?.value
+          : [entry.key]
         const full: unknown = Array.isArray(stored) ? stored[0] : undefined
         if (typeof full === 'string' && full.startsWith(wanted)) await action(map, entry.key, full.slice(prefix.length))
         else if (typeof stored === 'number' && entry.key.startsWith(wanted)) await action(map, entry.key, undefined)
@@ -151,11 +146,7 @@ export class KeySpace {
   }
 }
 
-function headOf(name: string): string {
-  return HEAD.exec(name)?.[0] ?? ''
-}
-
 /** If a key had to be hashed, the original is stored with the value. A count is stored bare. */
 function unwrap(name: string, stored: unknown): unknown {
-  return name.includes(MARK) && Array.isArray(stored) ? stored[1] : stored
+  return name.includes(LONG_KEY_MARK) && Array.isArray(stored) ? stored[1] : stored
 }

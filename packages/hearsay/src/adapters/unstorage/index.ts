@@ -1,7 +1,7 @@
 /** hearsay/unstorage: a driver for unstorage, and so for Nuxt, Nitro and Auth.js, without Redis. */
 import { Buffer } from 'node:buffer'
 import { badOption, checkOptions, numbers } from 'hearsay-common'
-import { type ShardedMapSource, STORE_TIMEOUT, USES } from '../../features/sharded-map/index.ts'
+import { type ShardedMapSource, STORE_TIMEOUT, unstoragePrefix, USES } from '../../features/sharded-map/index.ts'
 import { KeySpace } from '../key-value/key-space.ts'
 
 /** Options for {@link hearsayDriver}. */
@@ -56,7 +56,7 @@ const RULES = { base: 'string', ttl: numbers(0), evict: 'boolean', timeoutMs: ST
  */
 export function hearsayDriver(map: ShardedMapSource, options: UnstorageDriverOptions = {}): UnstorageDriver {
   const { base = '', ttl: defaultTtl = 0, evict = false, timeoutMs } = checkOptions(options, RULES)
-  const prefix = toPrefix(base)
+  const prefix = unstoragePrefix(base)
   const space = new KeySpace(map, {
     library: 'unstorage',
     prefix,
@@ -91,12 +91,7 @@ export function hearsayDriver(map: ShardedMapSource, options: UnstorageDriverOpt
     setItem: set,
     setItemRaw: set,
     removeItem: (key) => space.delete(key),
-    getKeys: (start = '') => space.keys(toPrefix(start)),
-    clear: (start = '') => space.clear(toPrefix(start)),
+    getKeys: (start = '') => space.keys(unstoragePrefix(start)),
+    clear: (start = '') => space.clear(unstoragePrefix(start)),
   }
-}
-
-function toPrefix(base: string): string {
-  const parts = base.split(/[:/\\]/).filter((part) => part !== '')
-  return parts.map((part) => `${part}:`).join('')
 }

@@ -3,7 +3,17 @@ import { BackupEncoder } from '../backup/index.ts'
 import { checkKey } from '../ring/index.ts'
 import { digestOf, FORMS, MAP_BACKUP, type MapRecord } from './backup-records.ts'
 import { MAX_COPIED_BYTES, USES } from './protocol/shard-copy.ts'
-import { CACHE_TTL_MS, GRACE_MS, keyvPrefix, keyvValue, sessionText } from './stored-forms.ts'
+import {
+  authKey,
+  CACHE_TTL_MS,
+  GRACE_MS,
+  keyvPrefix,
+  keyvValue,
+  sessionText,
+  spaceKey,
+  spaceValue,
+  unstoragePrefix,
+} from './stored-forms.ts'
 import { countKey, fitKey } from './stores.ts'
 import { NOTHING } from './wire.ts'
 
@@ -11,16 +21,26 @@ import { NOTHING } from './wire.ts'
 const MAX_VALUE_BYTES = MAX_COPIED_BYTES - 16
 /** Two readings of one expiry time differ by less than this. */
 const JITTER_MS = 1000
+const COUNT = /^-?\d{1,15}$/
 const UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
 /** What the imported values are for: one of the adapters, or the map's own methods. */
-export type ImportKind = 'session' | 'count' | 'keyv' | 'cache' | 'text' | 'json' | 'bytes'
+export type ImportKind =
+  | 'session'
+  | 'count'
+  | 'keyv'
+  | 'cache'
+  | 'unstorage'
+  | 'better-auth'
+  | 'text'
+  | 'json'
+  | 'bytes'
 
 /** A key of another database. */
 export interface ImportedKey {
   /** The key as the other database names it. */
   readonly id: string
-  /** The limiter's prefix, Keyv's namespace, or a text that goes before a plain key. Sessions have none. */
+  /** The limiter's prefix, Keyv's namespace, unstorage's base, or a text that goes before the key. Sessions have none. */
   readonly prefix: string
   /** The key as the application names it. */
   readonly key: string
@@ -127,16 +147,30 @@ function convert(kind: ImportKind, { prefix, key, value, expiresAt }: ImportedKe
   const text = attempt(() => UTF8.decode(value), 'its value is not UTF-8')
   // A fixed time, so that such a key does not look changed at each reading.
   const evictableUntil = expiresAt === Infinity ? CACHE_TTL_MS : expiresAt
+  const count = (name: string): MapRecord =>
+    record(name, FORMS.json, String(Number(text)), expiresAt < Infinity ? USES.count : USES.kept)
+  const item = (fullKey: string): MapRecord => {
+    const name = spaceKey(fullKey)
+    const stored = spaceValue(name, fullKey, text)
+    return stored === text
+      ? record(name, FORMS.text, text, USES.kept)
+      : record(name, FORMS.json, JSON.stringify(stored), USES.kept)
+  }
   switch (kind) {
     case 'text':
       return record(prefix + key, FORMS.text, text, USES.kept)
     case 'json':
       return record(prefix + key, FORMS.json, JSON.stringify(parseExactly(text)), USES.kept)
-    case 'count': {
-      if (!/^-?\d{1,15}$/.test(text)) throw badOption('its value is not a count')
-      const use = expiresAt < Infinity ? USES.count : USES.kept
-      return record(countKey(prefix, key), FORMS.json, String(Number(text)), use)
-    }
+    case 'count':
+      if (!COUNT.test(text)) throw badOption('its value is not a count')
+      return count(countKey(prefix, key))
+    case 'unstorage':
+      return item(unstoragePrefix(prefix) + key)
+    case 'better-auth':
+      // Only the key of a rate limit has a `|`. Other numbers, such as the time of a revocation, must never be evicted.
+      return key.includes('|') && COUNT.test(text)
+        ? count(spaceKey(prefix + authKey(key)))
+        : item(prefix + authKey(key))
     case 'keyv':
       return record(keyvPrefix(prefix) + fitKey(key), FORMS.text, keyvValue(key, text) as string, USES.kept)
     case 'cache':

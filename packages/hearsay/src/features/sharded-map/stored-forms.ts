@@ -1,4 +1,5 @@
 /** How the adapters lay out their keys and values in a map. An import must write exactly the same. */
+import { encodeUtf8, hasLoneSurrogate } from 'hearsay-common'
 import { fitKey, fitPrefix, HASHED } from './stores.ts'
 import { GENERATION_MARK, MAX_TTL_MS } from './wire.ts'
 
@@ -14,6 +15,11 @@ export const LONG_ID = 'hearsay:id'
 export const METADATA = '__fastifySessionMetadata'
 /** A map never evicts an entry that has no TTL, so a cached value without one gets this TTL of over a century. */
 export const CACHE_TTL_MS: number = MAX_TTL_MS / 2
+/** A key of a `KeySpace` that does not fit becomes its first characters, this mark and its hash, so that a scan by prefix finds it. */
+export const LONG_KEY_MARK: string = ` ${HASHED}`
+
+const MAX_KEY_BYTES = 1024
+const HEAD = /^\P{Surrogate}{0,200}/u
 
 /**
  * Returns the text that is stored for a session. `@fastify/session` 11.2 keeps the id when it regenerates a session, and
@@ -45,4 +51,38 @@ export function keyvPrefix(namespace: string): string {
 export function keyvValue(key: string, value: unknown): unknown {
   if (fitKey(key) === key) return value
   return typeof value === 'string' ? JSON.stringify([key, value]) : [key, value]
+}
+
+/** Returns the map's key for a key of a `KeySpace`, which includes its prefix. */
+export function spaceKey(key: string): string {
+  const isShort = 3 * key.length <= MAX_KEY_BYTES
+  const isPlain = !key.includes(LONG_KEY_MARK) && !hasLoneSurrogate(key)
+  if (isPlain && (isShort || encodeUtf8(key).length <= MAX_KEY_BYTES)) return key
+  return `${headOf(key)} ${fitKey(HASHED + key)}`
+}
+
+/** Returns what a `KeySpace` stores under the map's key `name`. If that is a hash, this includes the original `key`. */
+export function spaceValue(name: string, key: string, value: unknown): unknown {
+  return name.includes(LONG_KEY_MARK) ? [key, value] : value
+}
+
+/** Returns the first characters of a key, which {@link spaceKey} always keeps. */
+export function headOf(key: string): string {
+  return HEAD.exec(key)?.[0] ?? ''
+}
+
+/** Returns the prefix of the keys under one of unstorage's bases. */
+export function unstoragePrefix(base: string): string {
+  const parts = base.split(/[:/\\]/).filter((part) => part !== '')
+  return parts.map((part) => `${part}:`).join('')
+}
+
+/**
+ * Escapes a key of Better Auth.
+ *
+ * A count's key is `ADDRESS|PATH`, but a full map takes the text before the last `|` for the name of a limiter. Moving
+ * the `|` to the front puts all counts into one limiter, so a flood of them cannot evict the counts of other limiters.
+ */
+export function authKey(key: string): string {
+  return key.includes('|') ? `|${key.replaceAll('%', '%25').replaceAll('|', '%7C')}` : key
 }
