@@ -2,7 +2,6 @@
  * Recognizes what Better Auth and Auth.js keep in a map. Those entries are never evicted, so their eviction class does
  * not tell them from an application's own keys. An owner may not know the adapter's prefix, and so goes by their shape.
  */
-import { HASHED } from './stores.ts'
 
 /**
  * A `guard` is a one-time code, or a record by which a user's sessions are revoked. Its earlier value must not come
@@ -12,8 +11,8 @@ export type SignInRole = 'session' | 'guard'
 
 /** Returns the role of an entry, given its decoded value. Undefined for any other entry. */
 export function signInRoleOf(key: string, stored: unknown): SignInRole | undefined {
-  if (key.includes(HASHED) && Array.isArray(stored) && typeof stored[0] === 'string')
-    return roleOf(stored[0], parse(stored[1]))
+  // If a key had to be hashed, the original is stored before the value.
+  if (Array.isArray(stored) && typeof stored[0] === 'string') return roleOf(stored[0], parse(stored[1]))
   return roleOf(key, parse(stored))
 }
 
