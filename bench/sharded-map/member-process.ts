@@ -42,7 +42,7 @@ const SMALL = {
 }
 const delays = monitorEventLoopDelay({ resolution: 10 })
 let client: Record<'get' | 'set', (key: string, inFlight: number) => Promise<unknown>>
-let bulk: { fill(entries: Map<string, unknown>): Promise<unknown>; scan(): Promise<[string, unknown][]> }
+let bulk: { write(entries: Map<string, unknown>): Promise<unknown>; scan(): Promise<[string, unknown][]> }
 let copies = (): number => 0
 
 serveParent<Command, Result>(async (command) => {
@@ -59,7 +59,7 @@ serveParent<Command, Result>(async (command) => {
   }
   if ('values' in command) {
     const entries = new Map(Array.from({ length: SMALL_KEYS }, (_, i) => [`score:${i}`, SMALL[command.values](i)]))
-    if (command.type === 'fill') return bulk.fill(entries).then(() => ({}))
+    if (command.type === 'fill') return bulk.write(entries).then(() => ({}))
     const times: number[] = []
     while (times.length < command.rounds) {
       const startedAt = performance.now()
@@ -72,7 +72,7 @@ serveParent<Command, Result>(async (command) => {
   if (command.type === 'redis') {
     const redis = new Redis(`redis://${command.address}`)
     bulk = {
-      fill: (entries) => redis.mset(Array.from(entries, ([key, value]) => [key, JSON.stringify(value)]).flat()),
+      write: (entries) => redis.mset(Array.from(entries, ([key, value]) => [key, JSON.stringify(value)]).flat()),
       scan: () => scanRedis(redis),
     }
     const read = batch(redis, (pipeline) => pipeline)
@@ -91,7 +91,7 @@ serveParent<Command, Result>(async (command) => {
     await map.ready()
     client = { get: (key) => map.get(key), set: (key) => map.set(key, VALUE, { ttlMs: TTL_MS }) }
     bulk = {
-      fill: (entries) => Promise.all(Array.from(entries, ([key, value]) => map.set(key, value))),
+      write: (entries) => Promise.all(Array.from(entries, ([key, value]) => map.set(key, value))),
       async scan() {
         const found: [string, unknown][] = []
         for await (const entry of map.entries({ prefix: 'score:' })) found.push(entry)

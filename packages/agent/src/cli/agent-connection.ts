@@ -2,7 +2,6 @@ import { Agent, type IncomingMessage, request } from 'node:http'
 import { connect, type NetConnectOpts, type Socket } from 'node:net'
 import { pipeline } from 'node:stream/promises'
 import { errorMessage, escapeForTerminal, parseSecret } from 'hearsay-common'
-import { readTextInput } from 'hearsay-common/node'
 import { readTokenFile } from '../access/token-files.ts'
 import { channelOf, isOneOf, randomToken, tokenProof } from '../access/tokens.ts'
 import type { ErrorResponse } from '../index.ts'
@@ -185,6 +184,7 @@ async function readIdentity(
 }
 
 async function readConfiguredToken(path: string): Promise<string> {
+  const { readTextInput } = await import('hearsay-common/node')
   try {
     return parseSecret(await readTextInput(path, 'secret'))
   } catch (cause) {

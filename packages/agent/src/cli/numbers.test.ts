@@ -30,7 +30,7 @@ describe('numeric option parsers', () => {
   })
 
   it('durationIn rejects malformed and negative durations, and zero unless it is allowed', () => {
-    const invalid = ['', 's', 'ms', ' s', '2d', '2sec', '1h30m', '-1s', '0s', '0', 'Infinitys']
+    const invalid = ['', 's', 'ms', ' s', '2d', '2sec', '1h30', '-1s', '0s', '0', 'Infinitys']
     expect(results(durationIn('s'), ...invalid)).toEqual(invalid.map(() => undefined))
     expect(results(durationIn('ms', { allowZero: true }), '0', '0s', '-1')).toEqual([0, 0, undefined])
   })

@@ -195,6 +195,7 @@ const mail = await mailNode.mailbox('mail', { replicas: 1 })
 await net.settle(mail.send('bob', 'hi', { id: 'id' }).then(() => mail.ack('bob', 'id')))
 const CACHE_KEY = required(text('key', 'x'.repeat(2000), '\ud800'))
 const DURATION = number(1, 0, -1)
+const SCAN = options({ signal: SIGNAL, timeoutMs: DURATION, prefix: text('a') })
 const WAIT = options({ signal: SIGNAL, timeoutMs: DURATION })
 const { strongStore } = await net.createNode({ name: 'strong', plugins: [embeddedStore({ server: 'strong' })] })
 const LEASE = required(text('1', '', '0', 'lease'))
@@ -474,9 +475,11 @@ const API: readonly (readonly [string, object, Readonly<Record<string, readonly 
       increment: [CACHE_KEY, number(1, Infinity), options({ ttlMs: DURATION })],
       expire: [CACHE_KEY, required(DURATION), WAIT],
       delete: [CACHE_KEY, WAIT],
-      keys: [WAIT],
-      size: [WAIT],
-      clear: [WAIT],
+      getMany: [required(STRINGS), WAIT],
+      entries: [SCAN],
+      keys: [SCAN],
+      size: [SCAN],
+      clear: [SCAN],
       close: [WAIT],
     },
   ],
@@ -665,7 +668,7 @@ const OTHER_METHODS = new Set(
   `constructor toJSON close flush members stats protocols findings bootstrap aggregates stores seeds values keys entries scores silences
   notifications state notify fail emit validate deliver onRemoteDelta onReplicaGone onClose unconfirmed knownReplicas
   release readyCheck onListener wrapListener closedError untilServing
-  peek change count encode waitAtMost sleep warn now assertReachable onStopped conclude assertComplete
+  peek scan change count encode waitAtMost sleep warn now assertReachable onStopped conclude assertComplete
   handOver stop updateWeight onClaim onProgress flush owner review beforeWrite topic topics broadcast trace
   remainingKeys onStop describeOverdue reportKeys acquireOrBorrow nextChange runAsHolder onLease runLoader describeWait checkInvariants revoke revocations proofs publicKeys sendTestMessage`.split(
     /\s+/,

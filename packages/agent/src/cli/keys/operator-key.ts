@@ -1,6 +1,5 @@
 import type { KeyChange } from 'hearsay'
 import { errorMessage, unquote, withoutComments } from 'hearsay-common'
-import { readTextInput } from 'hearsay-common/node'
 import type { AgentClient } from '../agent-client.ts'
 import type { ClientOptions } from '../command-context.ts'
 import { CliError, EXIT } from '../exit-codes.ts'
@@ -37,6 +36,7 @@ export async function readStrictFile(path: string): Promise<string> {
   if (path.includes('hs-sec-'))
     throw new CliError(EXIT.usage, 'every user can read a command line: pass the file that contains the private key')
   try {
+    const { readTextInput } = await import('hearsay-common/node')
     return await readTextInput(path, 'identities')
   } catch (cause) {
     throw new CliError(EXIT.usage, `the file cannot be read: ${errorMessage(cause)}`, { cause })

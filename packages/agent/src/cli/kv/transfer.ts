@@ -1,7 +1,6 @@
 import { fchmodSync, fstatSync } from 'node:fs'
 import { Command } from 'commander'
 import { errorMessage, formatValue, parseJson, plural } from 'hearsay-common'
-import { readTextInput } from 'hearsay-common/node'
 import { DEFAULT_MAX_BODY_BYTES } from '../../consul/route.ts'
 import { keyProblem } from '../../kv/entry.ts'
 import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
@@ -72,6 +71,7 @@ interface Item {
 /** Reads and checks a whole export, so that a mistake in it cannot leave an import half done. */
 async function readExport(data: string): Promise<Item[]> {
   const isJson = /^\s*\[\s*[{\]]/.test(data)
+  const { readTextInput } = await import('hearsay-common/node')
   const json = isJson ? data : await readTextInput(data.replace(/^@/, ''), 'export')
   // Flags have 64 bits, which a number cannot hold.
   const items = parseJson(json, (_key, value, { source = '' }) => (/^\d{1,20}$/.test(source) ? BigInt(source) : value))

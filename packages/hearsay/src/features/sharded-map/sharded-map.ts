@@ -66,9 +66,9 @@ const WAIT: Rules<RequestOptions> = { signal: SIGNAL, timeoutMs: numbers(1, MAX_
 export const RULES: Record<'set' | 'change' | 'increment', Rules<ShardedMapSetOptions>> & {
   scan: Rules<ShardedMapScanOptions>
 } = {
-  set: { ...WAIT, ttlMs: TTL, if: [choices('absent', 'present'), VERSION] } as Rules<ShardedMapSetOptions>,
+  set: { ...WAIT, ttlMs: TTL, if: [choices('absent', 'present'), VERSION] },
   change: { ...WAIT, if: VERSION } as Rules<ShardedMapSetOptions>,
-  scan: { ...WAIT, prefix: 'string' } as Rules<ShardedMapScanOptions>,
+  scan: { ...WAIT, prefix: 'string' },
   increment: { ...WAIT, ttlMs: TTL } as Rules<ShardedMapSetOptions>,
 }
 
