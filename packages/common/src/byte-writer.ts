@@ -29,6 +29,12 @@ export class ByteWriter {
     return this.#length
   }
 
+  /** @internal Starts again in the same buffer, which overwrites any view of it. */
+  clear(): this {
+    this.#length = 0
+    return this
+  }
+
   byte(value: number): void {
     const at = this.#grow(1)
     this.#bytes[at] = value

@@ -18,7 +18,7 @@ export function writeVarint(value: number, into: Uint8Array, offset: number): nu
   if (!Number.isSafeInteger(value) || value < 0) throw new RangeError(`${value} is not an integer in [0, 2^53)`)
   let at = offset
   let rest = value
-  for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) into[at++] = (rest % 0x80) | 0x80
+  for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) into[at++] = (rest & 0x7f) | 0x80
   into[at++] = rest
   return at
 }

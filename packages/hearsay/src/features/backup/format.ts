@@ -1,4 +1,4 @@
-import { badOption, type ByteReader, ByteWriter, encodeUtf8, HearsayError, sameBytes } from 'hearsay-common'
+import { badOption, type ByteReader, ByteWriter, encodeUtf8, HearsayError, Slab, sameBytes } from 'hearsay-common'
 import { checksumOf, readChecked, withChecksum } from '../../core/record-checksum.ts'
 
 /** The first bytes of a backup. The format is described under "Backup files" in docs/reference/wire.md. */
@@ -48,6 +48,8 @@ export class BackupEncoder<Details, R extends BackupRecord> {
    */
   #previous = 0
   #records = 0
+  /** Holds one frame at a time. With a slab, it gives its bytes without a copy. */
+  readonly #out = new ByteWriter(new Slab())
 
   constructor(kind: BackupKind<Details, R>) {
     this.#kind = kind
@@ -78,7 +80,7 @@ export class BackupEncoder<Details, R extends BackupRecord> {
   }
 
   #start(kind: number): ByteWriter {
-    const out = new ByteWriter()
+    const out = this.#out.clear()
     out.byte(kind)
     out.integer(this.#previous)
     return out

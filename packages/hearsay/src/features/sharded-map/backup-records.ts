@@ -58,12 +58,7 @@ export const MAP_BACKUP: BackupKind<string, MapRecord> = {
 
 const hash = new Int32Array(2)
 
-/**
- * Returns a positive number that identifies the `value` of an imported record.
- *
- * @example
- * digestOf(new Uint8Array([49])) > 0 // true
- */
+/** Returns a positive number that identifies the `value` of an imported record. */
 export function digestOf(value: Uint8Array): number {
   murmur3(value, value.length, hash)
   return 1 + ((hash[1] as number) & 0xfffff) * 2 ** 32 + ((hash[0] as number) >>> 0)

@@ -1,4 +1,4 @@
-import { ByteWriter } from 'hearsay-common'
+import { ByteWriter, Slab } from 'hearsay-common'
 import { writerFor } from '../ring/index.ts'
 import type { Holder } from './holder.ts'
 import type { LocalShard } from './protocol/replicated-shards.ts'
@@ -8,10 +8,15 @@ import { NOTHING, SCANS, writeTtl } from './wire.ts'
 
 /** A page takes no more entries once it has this size. */
 const PAGE_BYTES = 256 * 1024
+/** A backup reads so many pages that larger ones would cause full garbage collections, which delay requests. */
+const BACKUP_PAGE_BYTES = 48 * 1024
 /** A page ends with the shard in which the owner has looked at this many keys, whether or not they match. */
 const PAGE_VISITS = 8192
 /** The same limit for `clear`, which also has to replicate each key's deletion. */
 const PAGE_DELETIONS = 1000
+const SLAB = new Slab()
+/** Every page is built here, and then copied once. Buffers that grow for each page leave five times a page's size as garbage. */
+const ENTRIES = new ByteWriter(SLAB)
 
 /**
  * Serves one page of a scan, on the owner of its shards, and in one turn of the event loop. The response is empty if this
@@ -25,12 +30,13 @@ export async function serveScan(holder: Holder, request: ScanRequest, from: stri
   host.reportLag()
   const page = new PageBuilder(holder, request)
   const refused = run(() => page.fill(from))
+  const response = page.toBytes()
   const { shards, problems } = holder
   const isLost = refused !== undefined && shards.isOverdue && shards.availabilityOf(refused) === 'unavailable'
   if (isLost || (request.strictMs > 0 && refused === undefined && shards.awaited.length > 0))
     throw problems.unavailable()
   if (host.now() - holder.lastLossAt < request.strictMs) throw problems.lostMeanwhile()
-  return (await Promise.all(page.deletions)).includes(false) ? NOTHING : page.toBytes()
+  return (await Promise.all(page.deletions)).includes(false) ? NOTHING : response
 }
 
 class PageBuilder {
@@ -39,7 +45,8 @@ class PageBuilder {
   readonly #holder: Holder
   readonly #request: ScanRequest
   readonly #now: number
-  readonly #entries = new ByteWriter()
+  readonly #maxBytes: number
+  readonly #entries = ENTRIES.clear()
   #count = 0
   #visits = 0
   #finished = 0
@@ -49,6 +56,7 @@ class PageBuilder {
     this.#holder = holder
     this.#request = request
     this.#now = holder.context.host.elapsed()
+    this.#maxBytes = request.kind === SCANS.backup ? BACKUP_PAGE_BYTES : PAGE_BYTES
   }
 
   /** Adds shards until the page is full. Returns the shard at which it has stopped because it cannot serve it, if any. */
@@ -63,7 +71,7 @@ class PageBuilder {
       else if (shard !== undefined) this.#list(shard)
       if (this.#isCut) break
       this.#finished++
-      if (this.#entries.length >= PAGE_BYTES || this.#visits >= PAGE_VISITS) break
+      if (this.#entries.length >= this.#maxBytes || this.#visits >= PAGE_VISITS) break
       if (kind === SCANS.clear && this.#count >= PAGE_DELETIONS) break
     }
     return undefined
@@ -73,8 +81,7 @@ class PageBuilder {
     if (this.#finished === 0 && !this.#isCut) return NOTHING
     const writer = writerFor()
     for (const number of [this.#count, this.#finished, Number(this.#isCut)]) writer.integer(number)
-    writer.raw(this.#entries.toBytes())
-    return writer.toBytes()
+    return SLAB.concat(writer.toBytes(), this.#entries.toBytes())
   }
 
   #countKeys(shard: LocalShard): void {
