@@ -45,7 +45,7 @@ function nativeRoutes(): string[] {
 
 const ALLOWED_READS = `health/live health/ready identity feed members probes why matrix topology trace doctor/latest
   stats quarantine evidence services service dns topics rings ring ring/owners stores cluster-stores store/keys store/value kv kv/keys
-  kv/sessions`.split(/\s+/)
+  kv/sessions maps map/keys`.split(/\s+/)
 
 const CONSUL_READS = `agent/checks agent/health/service/id/ agent/health/service/name/ agent/members agent/self
   agent/service/ agent/services agent/version catalog/datacenters catalog/node-services/ catalog/node/ catalog/nodes
