@@ -1,7 +1,6 @@
-import type { EventEmitter } from 'events'
 import { badOption, checkOptions, looksLikeKey, type Rules } from 'hearsay-common'
 import type { BaseNodeEvent, BaseNodeEvents, BaseNodeOptions, BaseNodeStats } from '../node/api.ts'
-import type { BaseNode } from '../node/base-node.ts'
+import type { BaseNode, StrictEmitter } from '../node/base-node.ts'
 import type { EventStream, EventStreamOptions } from '../node/event-stream.ts'
 import type { AnyPlugin, EventOf, Plugin } from '../node/plugin.ts'
 import { BASE_OPTION_RULES, nodeSettings } from '../node/settings.ts'
@@ -53,7 +52,7 @@ export type NodeStats<P extends readonly AnyPlugin[] = []> = BaseNodeStats & Int
  * The type of a node with the plugins `P`. Keep `BaseNode` last, because TypeScript prefers the overloads that come
  * first.
  */
-type NodeWith<P extends readonly AnyPlugin[], Each = All<P>> = EventEmitter<ListenersOf<Each>> &
+type NodeWith<P extends readonly AnyPlugin[], Each = All<P>> = StrictEmitter<ListenersOf<Each>> &
   Pick<Observable<P>, 'events' | 'stats'> &
   Intersection<ApiOf<Each>> &
   BaseNode

@@ -7,7 +7,7 @@ import type { JoinOptions } from './joiner.ts'
 import type { LeaveOptions, LeaveResult } from './leave.ts'
 
 /** The part of a node that does not come from a plugin: its identity, its member list and its lifecycle. */
-export interface BaseNode extends EventEmitter<BaseNodeEvents>, AsyncDisposable {
+export interface BaseNode extends StrictEmitter<BaseNodeEvents>, AsyncDisposable {
   /**
    * Resolves when this node is in a cluster.
    *
@@ -162,4 +162,18 @@ export interface BaseNode extends EventEmitter<BaseNodeEvents>, AsyncDisposable 
   close(): Promise<void>
   /** Calls {@link leave}, so that a node can be declared with `await using`. */
   [Symbol.asyncDispose](): Promise<void>
+}
+
+/** An `EventEmitter` on which listening to an unknown event is a type error. Node's own types accept any name. */
+export interface StrictEmitter<Events extends Record<keyof Events, unknown[]>> extends EventEmitter<Events> {
+  /** Adds a listener. */
+  on<E extends keyof Events | 'newListener' | 'removeListener'>(
+    event: E,
+    listener: (...args: E extends keyof Events ? Events[E] : any[]) => void,
+  ): this
+  /** Adds a listener for one call. */
+  once<E extends keyof Events | 'newListener' | 'removeListener'>(
+    event: E,
+    listener: (...args: E extends keyof Events ? Events[E] : any[]) => void,
+  ): this
 }
