@@ -169,11 +169,11 @@ export interface StrictEmitter<Events extends Record<keyof Events, unknown[]>> e
   /** Adds a listener. */
   on<E extends keyof Events | 'newListener' | 'removeListener'>(
     event: E,
-    listener: (...args: E extends keyof Events ? Events[E] : any[]) => void,
+    listener: (...args: E extends keyof Events ? Events[E] : unknown[]) => void,
   ): this
   /** Adds a listener for one call. */
   once<E extends keyof Events | 'newListener' | 'removeListener'>(
     event: E,
-    listener: (...args: E extends keyof Events ? Events[E] : any[]) => void,
+    listener: (...args: E extends keyof Events ? Events[E] : unknown[]) => void,
   ): this
 }
