@@ -23,7 +23,7 @@ const GROUPS = {
   ],
   'Discover services:': ['services', 'service', 'checks', 'watch'],
   'Send and receive messages:': ['topics', 'publish', 'subscribe', 'event', 'query', 'monitor'],
-  'Read and write shared state:': ['stores', 'store', 'kv', 'lock', 'alertmanager'],
+  'Read and write shared state:': ['stores', 'store', 'map', 'kv', 'lock', 'alertmanager'],
   'Inspect and diagnose:': 'ui status info doctor why diff-views ping reach rtt ring dns trace top debug'.split(' '),
   'Other commands:': ['completion', 'help'],
 }
