@@ -12,7 +12,7 @@ const RENAMED: ReadonlyMap<string, string> = new Map([
 
 /**
  * Rewrites Go's flag syntax, such as `-port=80` and `-recurse=true`, for commander. As in Go, the flags end at the
- * first argument, so a later `-flags` can be a value. What is not a known flag stays, for commander to reject.
+ * first argument, so a later `-flags` can be a value. Unknown flags stay, for commander to reject.
  */
 export function fromGoFlags(program: Command, args: readonly string[]): string[] {
   const rest = [...args]

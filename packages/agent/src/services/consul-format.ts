@@ -14,7 +14,7 @@ export type Source = 'request' | 'body' | 'file'
 /** Receives a description of each field that has no effect. */
 export type Warn = (message: string) => void
 
-/** What is being read. */
+/** The source of a definition. */
 interface Context {
   readonly what: string
   readonly names: ReadonlyMap<string, string>
