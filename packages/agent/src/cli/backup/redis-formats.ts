@@ -1,3 +1,4 @@
+import { isIP } from 'node:net'
 import type { ImportKind } from 'hearsay/unstable/admin'
 
 /** How a library names its keys in Redis, and what they become in a map. */
@@ -9,7 +10,7 @@ export interface RedisFormat {
   readonly separator?: string
   /**
    * Returns the prefix and the key under which hearsay's adapter looks for a Redis key without its prefix.
-   * @throws {Error} If the key shows that the prefix is incomplete.
+   * @throws {Error} If the key shows that the prefix is incomplete, or can be read in two ways.
    */
   place(rest: string, fromPrefix: string, toPrefix: string | undefined): [prefix: string, key: string]
 }
@@ -31,6 +32,16 @@ const samePrefix: RedisFormat['place'] = (rest, fromPrefix, toPrefix = fromPrefi
 function whole(rest: string, fromPrefix: string, separator: string): string {
   if (!rest.startsWith(':') || fromPrefix.endsWith(separator)) return rest
   throw new Error(`its prefix has a further colon: pass --from-prefix "${fromPrefix}:"`)
+}
+
+/** A route with its own limit has keys such as `POST/login-10.0.0.7`. Both its path and a custom key can have a `-`. */
+function placeFastifyCount(rest: string, fromPrefix: string, toPrefix = 'fastify'): [prefix: string, key: string] {
+  const named = /([A-Z,]+)(\/.*)-$/s.exec(fromPrefix)
+  if (named !== null) return [`${toPrefix} ${named[1]} ${named[2]}`, rest]
+  const [, method, url = '', client] = /^([A-Z,]+)(\/.*)-([^-]*)$/s.exec(rest) ?? []
+  if (client === undefined) return [toPrefix, rest]
+  if (!url.includes('-') || isIP(client.replace(/\/\d+$/, '')) > 0) return [`${toPrefix} ${method} ${url}`, client]
+  throw new Error(`the end of its route is ambiguous: pass --from-prefix "${fromPrefix}${method}PATH-"`)
 }
 
 /** Returns the prefix in Redis. One that ends in a letter or a digit gets the library's separator. */
@@ -62,11 +73,7 @@ export const REDIS_FORMATS: Readonly<Record<string, RedisFormat>> = {
   'fastify-rate-limit': {
     kind: 'count',
     fromPrefix: 'fastify-rate-limit-',
-    place(rest, _fromPrefix, toPrefix = 'fastify') {
-      // A route with its own limit has keys such as `POST/login-10.0.0.7`.
-      const [, method, url, client] = /^([A-Z,]+)(\/.*)-([^-]*)$/s.exec(rest) ?? []
-      return client === undefined ? [toPrefix, rest] : [`${toPrefix} ${method} ${url}`, client]
-    },
+    place: placeFastifyCount,
   },
   text: plain('text'),
   json: plain('json'),

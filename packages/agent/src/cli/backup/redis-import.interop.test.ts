@@ -270,6 +270,46 @@ describe('hearsay map import', { timeout: 60_000 }, () => {
     expect(await map.size()).toBe(0)
   })
 
+  it('brings back no deleted key and no used code in a second run', async () => {
+    const { url, redis } = await startRedis()
+    const { run, map } = await startCluster()
+    const code = ['verification:mail', '{"identifier":"mail"}', 3600] as const
+    await Promise.all([redis.mset('plan:a', '1', 'plan:b', '2'), redisStorage({ client: redis as never }).set(...code)])
+    const plans = (...flags: string[]) => run(url, 'json', '--from-prefix', 'plan:', ...flags)
+    await Promise.all([plans(), run(url, 'better-auth')])
+    await Promise.all([map.delete('a'), hearsayStorage(map).delete(code[0]), redis.set('plan:c', '3')])
+    expect((await plans()).stderr).toContain('skipped 1 key')
+    await run(url, 'better-auth', '--overwrite')
+    expect((await Array.fromAsync(map.keys())).sort()).toEqual(['b', 'c'])
+    await plans('--overwrite', '--match', 'plan:a')
+    expect(await map.get('a')).toBe(1)
+  })
+
+  it('follows the sign-out of a session of Better Auth that a new server has renewed', async () => {
+    const { url, redis } = await startRedis()
+    const { command, map } = await startCluster()
+    const [old, next] = [redisStorage({ client: redis as never }), hearsayStorage(map)]
+    const session = (updatedAt: number): string => JSON.stringify({ session: { token: 'token', updatedAt } })
+    await old.set('token', session(1), 3600)
+    const follower = new TestProcess(process.execPath, [HEARSAY, ...command(url, 'better-auth', '--follow')])
+    onTestFinished(() => follower.kill())
+    await waitUntil('the first pass has ended', () => follower.output.includes('following Redis'))
+    await next.set('token', session(2), 3600)
+    await old.delete('token')
+    process.kill(follower.pid, 'SIGINT')
+    await follower.exited
+    expect(await next.get('token')).toBeNull()
+  })
+
+  it('does not guess where a route of Fastify ends and a custom key starts', async () => {
+    const { url, redis } = await startRedis()
+    const { run, map } = await startCluster()
+    await redis.set('fastify-rate-limit-POST/login-user-7', '3', 'EX', 3600)
+    expect(await run(url, 'fastify-rate-limit')).toMatchObject({ code: 4, stderr: expect.stringMatching(/ambiguous/) })
+    await run(url, 'fastify-rate-limit', '--from-prefix', 'fastify-rate-limit-POST/login-')
+    expect(await Array.fromAsync(map.keys())).toEqual(['fastify POST /login|user-7'])
+  })
+
   it('lets rate limiters continue their counts and bans', async () => {
     const { url, redis } = await startRedis()
     const { run, map } = await startCluster()

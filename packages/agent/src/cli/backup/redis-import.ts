@@ -80,7 +80,8 @@ class RedisImport {
   async run(signal: AbortSignal): Promise<void> {
     const flags = this.#flags
     await this.#redis.connect()
-    const hasKeys = await this.#pass(flags, signal)
+    const source = JSON.stringify([this.#redis.id, flags.as, this.#pattern, this.#fromPrefix, flags.toPrefix])
+    const hasKeys = await this.#pass(flags, signal, source)
     if (!hasKeys && this.#refused.size === 0) {
       const problem = `no key of Redis on ${this.#redis.address} matches "${escapeForTerminal(this.#pattern)}"`
       throw new CliError(EXIT.notFound, `${problem}: check --from-prefix, and the database in the URL`)
@@ -100,7 +101,7 @@ class RedisImport {
   }
 
   /** Returns whether it has found anything to send. */
-  async #pass(flags: RestoreFlags, signal: AbortSignal): Promise<boolean> {
+  async #pass(flags: RestoreFlags, signal: AbortSignal, source?: string): Promise<boolean> {
     using bar = flags.dryRun === true ? undefined : new ProgressBar()
     const pages = this.#changes(signal, bar)
     let first = await pages.next()
@@ -116,7 +117,7 @@ class RedisImport {
         throw error
       }
     }
-    const backup = new Upload(undefined, this.#import.encode(this.#map, all(first.value)))
+    const backup = new Upload(undefined, this.#import.encode(this.#map, all(first.value), source))
     const { restored, ...result } = await uploadBackup('map', { name: this.#map }, backup, flags, {
       signal: AbortSignal.any([signal, reading.signal]),
       bar,
@@ -176,8 +177,11 @@ class RedisImport {
     const { superseded, ...counts } = { ...this.#totals, refused: this.#refused.size }
     if (output.mode === 'json') output.json({ ...counts, superseded })
     printCounts(output, counts, this.#flags)
-    if (superseded > 0)
-      process.stderr.write(`skipped ${plural(superseded, 'key')} that the map has changed or deleted\n`)
+    if (superseded > 0) {
+      const advice = this.#flags.overwrite === true ? '' : ': add --overwrite to copy them anyway, except sessions'
+      const cause = 'that the map has changed, or may have deleted since an earlier import'
+      process.stderr.write(`skipped ${plural(superseded, 'key')} ${cause}${advice}\n`)
+    }
     if (counts.refused > 0) throw new CliError(EXIT.partial, `${plural(counts.refused, 'key')} could not be imported`)
   }
 }

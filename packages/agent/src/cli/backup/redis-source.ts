@@ -22,6 +22,8 @@ export interface RedisEntry {
 export class RedisSource implements Disposable {
   /** The server's host and port. */
   readonly address: string
+  /** The same with the database. */
+  readonly id: string
   readonly #options: Omit<RedisOptions, 'replyMapping'> & { readonly host: string; readonly port: number }
   #client: Redis | Cluster
   /** Why the connection has failed. ioredis rejects the commands with only "Connection is closed". */
@@ -32,6 +34,7 @@ export class RedisSource implements Disposable {
     const { isTls, ...target } = parseUrl(url)
     if (tls !== undefined && !isTls) throw new CliError(EXIT.usage, 'certificates need TLS: use a rediss:// URL')
     this.address = `${target.host}:${target.port}`
+    this.id = `${this.address}/${target.db}`
     this.#options = {
       ...target,
       ...(isTls && { tls: { ...tls, ...(isIP(target.host) === 0 && { servername: target.host }) } }),

@@ -4,9 +4,10 @@ import { MAX_COPIED_BYTES, readKey, USES } from './protocol/shard-copy.ts'
 
 /**
  * What a record's `value` is. A backup has `encoded` values and `logout`s. An import does not know the map's codec, so it
- * has UTF-8 `text`, `json` or `bytes`, which the key's owner encodes. It can also report that a key was `deleted`.
+ * has UTF-8 `text`, `json` or `bytes`, which the key's owner encodes. It can also report that a key was `deleted`. A
+ * restore ends with a `receipt`, which is in no file.
  */
-export const FORMS = { encoded: 0, text: 1, json: 2, bytes: 3, logout: 4, deleted: 5 } as const
+export const FORMS = { encoded: 0, text: 1, json: 2, bytes: 3, logout: 4, deleted: 5, receipt: 6 } as const
 
 /** One key in the backup of a sharded map, or in an import. */
 export interface MapRecord {
@@ -25,7 +26,10 @@ export interface MapRecord {
   readonly previous?: { readonly digest: number; readonly expiresAt: number } | undefined
 }
 
-/** A map's backup has the name of its codec, which is empty in an import. Its records are in no particular order. */
+/** An import has this prefix and a number that identifies its source, in place of the name of a codec. */
+export const IMPORT_MARK = 'import '
+
+/** A map's backup has the name of its codec. An import has none, or {@link IMPORT_MARK}. The records are in any order. */
 export const MAP_BACKUP: BackupKind<string, MapRecord> = {
   noun: 'map',
   writeDetails: (into, codec) => into.text(codec),
@@ -43,7 +47,7 @@ export const MAP_BACKUP: BackupKind<string, MapRecord> = {
   },
   readRecord(from) {
     const key = readKey(from)
-    const form = from.integer('a form', 0, FORMS.deleted)
+    const form = from.integer('a form', 0, FORMS.receipt)
     const use = from.integer('a use', 0, USES.count)
     const expiresAt = readTime(from)
     const version = from.integer('a version')

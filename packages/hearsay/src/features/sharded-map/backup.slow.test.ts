@@ -187,6 +187,51 @@ describe('the backup of a sharded map', () => {
     expect(await net.settle(restarted.restore('/m.backup'))).toMatchObject({ restored: 0, superseded: 200 })
   })
 
+  it.for([
+    ['a quorum', {}],
+    ['no quorum', AVAILABLE],
+  ] as const)('adds the keys that an older data directory lacks, with %s', async ([, options]) => {
+    const net = virtualNetwork({ plugins: [shardedMap()] })
+    const first = await net.createNode({ dataDir: '/data' })
+    const map = first.shardedMap('m', options)
+    const named = (name: string): string[] => Array.from({ length: 3000 }, (_, i) => `${name}-${i}`)
+    await net.settle(Promise.all(named('old').map((key) => map.set(key, 1))))
+    const disk = net.disk(first).clone()
+    await net.settle(Promise.all(named('newer').map((key) => map.set(key, 1))))
+    const chunks: Uint8Array[] = []
+    await net.settle(map.backup((chunk) => chunks.push(chunk)))
+    net.cutPower(first)
+    await net.advance(60_000)
+
+    const second = await net.createNode({ dataDir: '/data', disk })
+    const rolledBack = second.shardedMap('m', options)
+    await net.settle(rolledBack.clear({ prefix: 'old' }))
+    await net.settle(Promise.all(named('latest').map((key) => rolledBack.set(key, 1))))
+    net.cutPower(second)
+    const restarted = (await net.restart(second, { dataDir: '/data' })).shardedMap('m', options)
+    expect(await net.settle(restarted.restore(() => chunks))).toMatchObject({ restored: 3000, superseded: 3000 })
+    expect(await net.settle(restarted.size({ prefix: 'newer' }))).toBe(3000)
+  })
+
+  it('undoes no deletion when it is restored again, but adds the keys that were lost meanwhile', async () => {
+    const source = await start(1)
+    await source.all((key) => source.members[0].map.set(key, key))
+    const backup = await backUp(source)
+    const target = await start(3, { backups: 0 })
+    const { net, members } = target
+    await restore(target, backup, { keys: ['key-0'] })
+    await restore(target, backup, { dryRun: true })
+    expect(await restore(target, backup)).toMatchObject({ restored: 199 })
+    await net.settle(members[0].map.clear({ prefix: 'key-1' }))
+    await net.fastForward(3 * HOUR_MS)
+    expect(await restore(target, backup)).toMatchObject({ restored: 0, superseded: 111 })
+    net.crash(members[2].node)
+    await net.advance(60_000)
+    expect((await contents(target)).size).toBeLessThan(80)
+    await restore(target, backup)
+    expect([...(await contents(target)).keys()].filter((key) => !key.startsWith('key-1'))).toHaveLength(89)
+  })
+
   it('keeps the time at which a key expires, even if the file is written slowly', async () => {
     const source = await start(3)
     const { net, members, all } = source

@@ -14,13 +14,13 @@ import {
 } from '../backup/index.ts'
 import { DEFAULT_TIMEOUT_MS } from '../ring/index.ts'
 import type { ShardedMapRestoreOptions, ShardedMapRestoreResult } from './api.ts'
-import { FORMS, MAP_BACKUP, type MapRecord } from './backup-records.ts'
+import { FORMS, IMPORT_MARK, MAP_BACKUP, type MapRecord } from './backup-records.ts'
 import { FULL_ADVICE } from './findings.ts'
-import { MAX_COPIED_BYTES } from './protocol/shard-copy.ts'
+import { MAX_COPIED_BYTES, USES } from './protocol/shard-copy.ts'
 import { shardOf } from './protocol/shards.ts'
 import { encodeRestore, MAX_RECORDS, OUTCOMES, type Outcome, RESTORE_METHOD } from './restore-wire.ts'
 import { emptyUnlessFinal, type ScanOptions, type ScanRoute, scanPages } from './scan.ts'
-import { SCANS } from './wire.ts'
+import { NOTHING, SCANS } from './wire.ts'
 
 /** A map as a backup or a restore sees it, from inside its ring or from outside. */
 export interface MapAccess {
@@ -105,12 +105,15 @@ async function restore(
   const source = new BackupSource(subject, backup, options, fromMap)
   const verified = await source.verify(true)
   const { createdAt, details: written } = verified.header
+  const isImport = written === '' || written.startsWith(IMPORT_MARK)
   const owners = new Owners(subject, await run(() => access.route(signal)), options)
   const codec = await run(() => owners.codec())
-  if (written !== '' && written !== codec) {
+  if (!isImport && written !== codec) {
     const problem = `${source.label} has the codec "${escapeForTerminal(written)}", but sharded map "${subject.name}" has "${codec}"`
     throw badOption(`${problem}: restore it into a map with the same codec`)
   }
+  const receipt = written === '' ? undefined : receiptOf(isImport ? written : `backup ${verified.checksums[1]}`)
+  if (receipt !== undefined) await run(() => owners.deliver([receipt], true))
   const totals = { restored: 0, deleted: 0, skipped: 0, superseded: 0 }
   let tooMany = 0
   await source.replay(verified, async (records) => {
@@ -126,9 +129,16 @@ async function restore(
         }
       }
   })
+  if (tooMany === 0 && receipt !== undefined && source.selection === '') await run(() => owners.deliver([receipt]))
   if (tooMany === 0) return { ...totals, createdAt }
   const problem = `sharded map "${subject.name}" has room for ${plural(totals.restored, 'key')}, but not for ${tooMany} more`
   throw new HearsayError('ERR_STORE_FULL', `${problem}: ${FULL_ADVICE}; then run this again`)
+}
+
+/** Returns the record by which a map remembers that it has had all keys of a source. README.md explains why. */
+function receiptOf(source: string): MapRecord {
+  const key = `hearsay:restored ${source.slice(0, 100)}`
+  return { key, form: FORMS.receipt, value: NOTHING, use: USES.kept, expiresAt: Infinity, version: 0, origin: 0 }
 }
 
 function* batchesOf(records: readonly MapRecord[]): Generator<MapRecord[]> {
@@ -165,6 +175,8 @@ class Owners {
   readonly #subject: Subject
   readonly #route: ScanRoute
   readonly #options: ShardedMapRestoreOptions
+  /** See `RestoreRequest.restoredAt`. Delivering a receipt sets it. */
+  #restoredAt = 0
 
   constructor(subject: Subject, route: ScanRoute, options: ShardedMapRestoreOptions) {
     this.#subject = subject
@@ -176,15 +188,18 @@ class Owners {
   codec(): Promise<string> {
     return this.#repeat(async () => {
       const owners = this.#route.placement()?.candidates ?? []
-      const answers = await Promise.all(owners.map(({ name }) => this.#ask(name, [])))
+      const answers = await Promise.all(owners.map(({ name }) => this.#ask(name, [], true)))
       return answers.includes(undefined) ? undefined : answers[0]?.codec
     })
   }
 
-  deliver(records: readonly MapRecord[]): Promise<Map<MapRecord, Exclude<Outcome, 'retry'>>> {
+  deliver(
+    records: readonly MapRecord[],
+    isDryRun = this.#options.dryRun === true,
+  ): Promise<Map<MapRecord, Exclude<Outcome, 'retry'>>> {
     const done = new Map<MapRecord, Exclude<Outcome, 'retry'>>()
     const send = async ([owner, own]: [string | undefined, MapRecord[]]): Promise<void> => {
-      const answer = owner === undefined ? undefined : await this.#ask(owner, own)
+      const answer = owner === undefined ? undefined : await this.#ask(owner, own, isDryRun)
       for (const [i, record] of own.entries()) {
         const outcome = OUTCOMES[answer?.outcomes[i] ?? 0] ?? 'retry'
         if (outcome !== 'retry') done.set(record, outcome)
@@ -217,14 +232,16 @@ class Owners {
   async #ask(
     owner: string,
     records: readonly MapRecord[],
+    isDryRun: boolean,
   ): Promise<{ codec: string; outcomes: Uint8Array } | undefined> {
     const route = this.#route
-    const { signal, mode, dryRun } = this.#options
+    const { signal, mode } = this.#options
     const request = encodeRestore(route.map, {
       overwrites: mode === 'overwrite',
-      isDryRun: dryRun === true,
+      isDryRun,
       needsMerge: route.needsMerge(owner),
       sentAt: this.#subject.host.wallClock(),
+      restoredAt: this.#restoredAt,
       records,
     })
     const limits = { signal, timeoutMs: DEFAULT_TIMEOUT_MS }
@@ -236,6 +253,9 @@ class Owners {
       )
     })
     const reader = new ByteReader(response)
-    return reader.isAtEnd ? undefined : { codec: reader.text('a codec').slice(0, 20), outcomes: reader.rest() }
+    if (reader.isAtEnd) return undefined
+    const codec = reader.text('a codec').slice(0, 20)
+    this.#restoredAt = reader.integer('a version') || this.#restoredAt
+    return { codec, outcomes: reader.rest() }
   }
 }

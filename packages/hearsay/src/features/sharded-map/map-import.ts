@@ -1,8 +1,9 @@
 import { badOption, encodeUtf8 } from 'hearsay-common'
 import { BackupEncoder } from '../backup/index.ts'
 import { checkKey } from '../ring/index.ts'
-import { digestOf, FORMS, MAP_BACKUP, type MapRecord } from './backup-records.ts'
+import { digestOf, FORMS, IMPORT_MARK, MAP_BACKUP, type MapRecord } from './backup-records.ts'
 import { MAX_COPIED_BYTES, USES } from './protocol/shard-copy.ts'
+import { signInRoleOf } from './sign-ins.ts'
 import {
   authKey,
   CACHE_TTL_MS,
@@ -57,6 +58,7 @@ interface Sent {
   readonly key: string
   readonly digest: number
   readonly expiresAt: number
+  readonly isSession: boolean
   isSeen: boolean
 }
 
@@ -97,7 +99,7 @@ export class MapImport {
       previous.isSeen = true
       return undefined
     }
-    this.#sent.set(imported.id, { key, digest, expiresAt, isSeen: true })
+    this.#sent.set(imported.id, { key, digest, expiresAt, isSession: this.#isSession(record), isSeen: true })
     return { ...record, previous }
   }
 
@@ -114,24 +116,34 @@ export class MapImport {
   /** Returns the record for a key that is gone. A key that has only expired has none, because the map may have renewed it. */
   remove(id: string): MapRecord | undefined {
     const previous = this.#sent?.get(id)
-    const isSession = this.#kind === 'session'
+    const graceMs = this.#kind === 'session' ? GRACE_MS : 0
     this.#sent?.delete(id)
-    if (previous === undefined || previous.expiresAt - (isSession ? GRACE_MS : 0) < this.#clock.now() + JITTER_MS)
-      return undefined
-    const { key, expiresAt } = previous
+    if (previous === undefined || previous.expiresAt - graceMs < this.#clock.now() + JITTER_MS) return undefined
+    const { key, expiresAt, isSession } = previous
     const form = isSession ? FORMS.logout : FORMS.deleted
     return { key, form, value: NOTHING, use: USES.kept, expiresAt, version: 0, origin: 0, previous }
   }
 
-  /** Encodes pages of records as the chunks of a backup of the map `name`. */
+  /**
+   * Encodes pages of records as the chunks of a backup of the map `name`.
+   * @param source - Names the imported keys, if the pages have all of them. The map then recognizes a repeated import.
+   */
   async *encode(
     name: string,
     pages: AsyncIterable<readonly MapRecord[]> | Iterable<readonly MapRecord[]>,
+    source?: string,
   ): AsyncGenerator<Uint8Array, void> {
     const encoder = new BackupEncoder(MAP_BACKUP)
-    yield encoder.header({ name, createdAt: this.#clock.now(), expectedRecords: 0, details: '' })
+    const details = source === undefined ? '' : IMPORT_MARK + digestOf(encodeUtf8(source))
+    yield encoder.header({ name, createdAt: this.#clock.now(), expectedRecords: 0, details })
     for await (const page of pages) yield encoder.page(page)
     yield encoder.trailer()
+  }
+
+  #isSession({ key, form, value }: MapRecord): boolean {
+    if (this.#kind !== 'better-auth' && this.#kind !== 'unstorage') return this.#kind === 'session'
+    const text = UTF8.decode(value)
+    return signInRoleOf(key, form === FORMS.json ? JSON.parse(text) : text) === 'session'
   }
 }
 

@@ -44,12 +44,15 @@ export async function serveRestore(
   })
   const codes = (await Promise.all(outcomes)).map((outcome) => OUTCOMES.indexOf(outcome))
   const writer = writerFor(service.codecName)
+  writer.integer(restorer.receiptVersion)
   writer.raw(Uint8Array.from(codes))
   return writer.toBytes()
 }
 
 /** Decides what each record of a request changes. README.md explains the rules. */
 class Restorer {
+  /** The version of the receipt that a record has found. */
+  receiptVersion = 0
   readonly #holder: Holder
   readonly #service: MapService
   readonly #request: RestoreRequest
@@ -64,6 +67,7 @@ class Restorer {
 
   apply(shard: LocalShard, record: MapRecord): Outcome {
     const found = shard.get(record.key)
+    if (record.form === FORMS.receipt) return this.#acknowledge(shard, record.key, found)
     if (found?.isFinal === true) return record.form < FORMS.logout ? 'superseded' : 'skipped'
     if (record.expiresAt <= this.#request.sentAt) return 'skipped'
     const stored = found !== undefined && found.expiresAt > this.#now ? found : undefined
@@ -74,10 +78,25 @@ class Restorer {
     const value = this.#encode(record)
     const mayBeLoggedOut = record.version > 0 && record.version <= this.#holder.shards.local.forgottenUntil
     const wasImported = record.previous !== undefined && record.previous.expiresAt > this.#request.sentAt
-    const wasRemoved = stored !== undefined || hasHeld(shard, record) || wasImported
+    const wasRemoved =
+      stored !== undefined || hasHeld(shard, record) || wasImported || this.#mayUndo(shard, record, value)
     if (wasRemoved && !(this.#request.overwrites && this.#roleOf(record, value) === undefined)) return 'superseded'
     if (mayBeLoggedOut && this.#roleOf(record, value) === 'session') return 'superseded'
     return this.#set(shard, record, value, 'added')
+  }
+
+  #acknowledge(shard: LocalShard, key: string, found: Entry | undefined): Outcome {
+    if (found?.isReceipt === false) return 'skipped'
+    this.receiptVersion = found?.version ?? 0
+    return this.#write(shard, key, (dot) => new Entry(dot, undefined, Infinity), 'skipped')
+  }
+
+  /** Returns whether an earlier restore from the same source may have added a key that the shard has removed since. */
+  #mayUndo({ copy }: LocalShard, record: MapRecord, value: Uint8Array): boolean {
+    if (!copy.mayHaveRemoved || copy.origin === 0 || copy.origin > this.#request.restoredAt) return false
+    // An import can also have new keys. A session is known to be new if no logout has lost its tombstone.
+    const isNewSession = record.version === 0 && this.#holder.shards.local.forgottenUntil === 0
+    return !(isNewSession && this.#roleOf(record, value) === 'session')
   }
 
   #replace(shard: LocalShard, record: MapRecord, current: Entry): Outcome {
@@ -169,9 +188,9 @@ class Restorer {
   }
 }
 
-/** Returns whether a record was read from this very shard, and not from one that has since been lost. */
-function hasHeld(shard: LocalShard, { origin }: MapRecord): boolean {
-  return origin > 0 && origin === shard.copy.origin
+/** Returns whether a record was read from this very shard, and not from one that has since been lost or rolled back. */
+function hasHeld({ copy }: LocalShard, { origin, version }: MapRecord): boolean {
+  return origin > 0 && origin === copy.origin && copy.mayHaveSeen(version)
 }
 
 /** Returns undefined for a value that JSON cannot represent, which no import has written. */

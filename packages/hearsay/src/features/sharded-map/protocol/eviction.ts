@@ -223,7 +223,7 @@ export class Eviction {
       for (const [key, entry] of shard.copy.entries) {
         const { version, use, usedAt, isTombstone } = entry
         const isFree = shard.get(key) === entry && (this.#requestedAt.get(entry) ?? -Infinity) < requestedBefore
-        if (!isFree || (kind === 'tombstone' ? !isTombstone : use !== USES[kind])) continue
+        if (!isFree || (kind === 'tombstone' ? !isTombstone || entry.isReceipt : use !== USES[kind])) continue
         const size = sizeOf(key, entry)
         if (size > minSize) found.push({ shard: shard.id, key, version, use, usedAt, size })
       }

@@ -9,7 +9,12 @@ import type { View, ViewMember } from './view.ts'
 /** A member's copy of a shard, as the map sees it. */
 export interface LocalShard
   extends Pick<Shard, 'id' | 'bytes' | 'get' | 'keys' | 'acknowledgedEntries' | 'hasPending' | 'afterPending'> {
-  readonly copy: Readonly<Pick<Shard['copy'], 'entries' | 'bytes' | 'size' | 'tombstones' | 'nextExpiry' | 'origin'>>
+  readonly copy: Readonly<
+    Pick<
+      Shard['copy'],
+      'entries' | 'bytes' | 'size' | 'tombstones' | 'nextExpiry' | 'origin' | 'mayHaveSeen' | 'mayHaveRemoved'
+    >
+  >
   /** On the owner: the other members that have a copy. */
   readonly backups: readonly Readonly<Pick<Link, 'name' | 'fullPools' | 'backlog' | 'isClosed'>>[]
 }

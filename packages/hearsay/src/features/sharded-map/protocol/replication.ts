@@ -489,6 +489,7 @@ export class Replication implements ReplicatedShards, ReplicaContext {
     if (!this.isOrdered) copy.view = 0
     this.status.onLoaded()
     this.adoptTime(copy.version)
+    copy.addGap(this.time)
     this.local.replace(shard, this.primary.merge(shard, copy))
     shard.receivedIn = this.change.number
     this.primary.demote(shard)

@@ -26,9 +26,12 @@ export const INDEX_BYTES = 550
 export const MAX_KEY_LENGTH = 1024
 /** A version vector keeps this many recent writers, and also every writer of an entry that still exists. */
 const RECENT_WRITERS = 8
+/** A copy remembers this many of the latest gaps in its history. */
+const MAX_GAPS = 4
 /** Values up to this size are kept as strings, which need a third of the memory of a small `Uint8Array`. */
 const MAX_PACKED_BYTES = 2048
 const MAX_TTL_MS = 1e15
+const NO_GAPS: readonly number[] = []
 /** The most entries, writers and results that are accepted in a copy or a change from another member. */
 const MAX_RECEIVED = { entries: 131_072, writers: 1024, results: 16_384 } as const
 
@@ -118,6 +121,11 @@ export class Entry implements Dot {
     return this.#value === null
   }
 
+  /** Whether this is the tombstone by which a map remembers a restore. It never expires, and is never evicted. */
+  get isReceipt(): boolean {
+    return this.#value === undefined && this.expiresAt === Infinity
+  }
+
   /** The length of the value, in bytes. */
   get length(): number {
     return this.#value?.length ?? 0
@@ -188,6 +196,8 @@ export class ShardCopy implements Stamp {
   nextExpiry: number = Number.POSITIVE_INFINITY
   /** The results of the operations that have changed this shard, and that a client may still ask for again. */
   results: Result[] | undefined
+  /** False if no key has ever been removed from the shard. True if one has, or if this copy came from elsewhere. */
+  mayHaveRemoved = false
   #entries: Map<string, Entry> | undefined
   /**
    * The version vector, as a flat list of pairs: a writer id, and that writer's highest version. The last pair is the
@@ -198,6 +208,8 @@ export class ShardCopy implements Stamp {
   #firstVersion = 0
   /** The highest version of the writers that have been dropped from the vector. */
   #forgottenVersion = 0
+  /** A flat list of pairs of versions, between which the copy was on a disk. See {@link addGap}. */
+  #gaps: readonly number[] = NO_GAPS
 
   get writer(): number {
     return this.#vector[this.#vector.length - 2] ?? 0
@@ -229,6 +241,21 @@ export class ShardCopy implements Stamp {
   covers({ writer, version }: Dot): boolean {
     const at = this.#indexOf(writer)
     return version === 0 || (at >= 0 && (this.#vector[at + 1] as number) >= version)
+  }
+
+  /** Returns whether a change with this version can be a part of the copy's history. */
+  mayHaveSeen(version: number): boolean {
+    const isInGap = this.#gaps.some((from, i, gaps) => i % 2 === 0 && from < version && version < (gaps[i + 1] ?? 0))
+    return version <= this.version && !isInGap
+  }
+
+  /**
+   * Records that the copy has seen no change since its latest one. Call it for a copy from a disk: an operator may have
+   * put an older directory back, whose map has continued elsewhere until `now`, on the map's clock.
+   */
+  addGap(now: number): void {
+    const earlier = this.#gaps.at(-2) === this.version ? this.#gaps.slice(0, -2) : this.#gaps
+    this.#gaps = earlier.slice(2 - 2 * MAX_GAPS).concat(this.version, now)
   }
 
   isAt({ writer, version }: Dot): boolean {
@@ -266,6 +293,7 @@ export class ShardCopy implements Stamp {
     copy.#vector = [...this.#vector]
     copy.#firstVersion = this.#firstVersion
     copy.#forgottenVersion = this.#forgottenVersion
+    copy.#gaps = this.#gaps
     copy.results = this.results && [...this.results]
     for (const change of changes) copy.apply(change)
     return copy
@@ -284,6 +312,7 @@ export class ShardCopy implements Stamp {
       if (this.get(key) === undefined && !this.#hasRemoved(theirs)) copy.#set(key, theirs)
     copy.#firstVersion = Math.min(this.#firstVersion || dot.version, other.#firstVersion || dot.version)
     copy.#forgottenVersion = Math.max(this.#forgottenVersion, other.#forgottenVersion)
+    copy.mayHaveRemoved = true
     copy.#record([...other.#dots(), ...this.#dots(), dot])
     copy.view = Math.max(this.view, other.view)
     copy.results = [...(this.results ?? []), ...(other.results ?? [])]
@@ -306,7 +335,9 @@ export class ShardCopy implements Stamp {
     into.integer(this.view)
     into.integer(this.#firstVersion)
     into.integer(this.#forgottenVersion)
-    into.integer(this.#vector.length / 2)
+    // The ends of the gaps come first in the vector, as the versions of writers with the highest ids.
+    into.integer(this.#gaps.length + this.#vector.length / 2)
+    this.#gaps.forEach((version, i) => writeDot(into, { writer: MAX_WRITER - i, version }))
     for (const number of this.#vector) into.integer(number)
     into.integer(this.#entries?.size ?? 0)
     for (const [key, entry] of this.entries) {
@@ -325,10 +356,13 @@ export class ShardCopy implements Stamp {
     copy.view = from.integer('a view number', 0, clock.maxView)
     copy.#firstVersion = from.integer('a version', 0, clock.maxVersion)
     copy.#forgottenVersion = from.integer('a version', 0, clock.maxVersion)
-    for (let left = from.integer('the number of writers', 0, MAX_RECEIVED.writers); left > 0; left--) {
+    copy.mayHaveRemoved = true
+    for (let left = from.integer('the number of writers', 0, MAX_RECEIVED.writers + 2 * MAX_GAPS); left > 0; left--) {
       const { writer, version } = readDot(from, clock)
-      if (copy.#indexOf(writer) >= 0) from.fail('a writer is repeated')
-      copy.#vector = copy.#vector.concat(writer, version)
+      const isGap = left > 1 && copy.#vector.length === 0 && writer === MAX_WRITER - copy.#gaps.length
+      if (isGap) copy.#gaps = copy.#gaps.concat(version)
+      else if (copy.#indexOf(writer) >= 0) from.fail('a writer is repeated')
+      else copy.#vector = copy.#vector.concat(writer, version)
     }
     for (let left = from.integer('the number of entries', 0, MAX_RECEIVED.entries); left > 0; left--) {
       const dot = readDot(from, clock)
@@ -353,6 +387,7 @@ export class ShardCopy implements Stamp {
   #set(key: string, entry: Entry | undefined): void {
     const old = this.get(key)
     this.size += Number(entry?.isTombstone === false) - Number(old?.isTombstone === false)
+    this.mayHaveRemoved ||= old?.isTombstone === false && entry?.isTombstone !== false
     if (old !== undefined) this.#count(old, -sizeOf(key, old))
     if (entry !== undefined) {
       this.#count(entry, sizeOf(key, entry))
