@@ -1,21 +1,28 @@
-/** An application process that uses either a sharded map or Redis. */
-import { deepStrictEqual } from 'node:assert'
-import { randomBytes } from 'node:crypto'
+/** An application process that uses either a sharded map or Redis, and verifies every result. */
+import { createHash } from 'node:crypto'
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { createNode } from 'hearsay'
-import { ring, shardedMap } from 'hearsay/plugins'
-import { type ChainableCommander, Redis } from 'ioredis'
+import { shardedMap } from 'hearsay/plugins'
 import { serveParent } from '../support/forked-process.ts'
-import { summarize } from '../support/statistics.ts'
+import { type KeyValueClient, mapClient, type RedisSettings, redisClient } from './map-clients.ts'
+
+/** Operations that cycle through the keys from `prefix + 0` to `prefix + (keys - 1)`. */
+export interface Load {
+  readonly type: 'set' | 'get' | 'getMany' | 'entries' | 'delete' | 'increment'
+  readonly prefix: string
+  readonly keys: number
+  readonly bytes: number
+  readonly count: number
+  readonly inFlight: number
+  readonly ttlMs?: number
+}
 
 /** A command of the parent. */
 export type Command =
-  | { readonly type: 'hearsay'; readonly address: string | undefined }
-  | { readonly type: 'redis'; readonly address: string | undefined }
-  | { readonly type: 'get' | 'set'; readonly from: number; readonly count: number; readonly inFlight: number }
-  /** Writes small values, or reads them all `rounds` times and verifies them. */
-  | { readonly type: 'fill' | 'scan'; readonly values: keyof typeof SMALL; readonly rounds: number }
+  | { readonly type: 'hearsay'; readonly seed: string | undefined }
+  | ({ readonly type: 'redis' } & RedisSettings)
+  | Load
   | { readonly type: 'status' }
   /** Collects garbage, and starts to watch the event loop. */
   | { readonly type: 'rest' }
@@ -23,129 +30,76 @@ export type Command =
 /** The response. Each command fills some of the fields. */
 export interface Result {
   readonly address?: string
-  readonly medianMs?: number
-  readonly maxMs?: number
   /** The longest delay of the event loop since the last `rest`. */
   readonly blockedMs?: number
   /** The number of owned keys and backups. */
   readonly copies?: number
 }
 
-type AddCommand = (pipeline: ChainableCommander) => ChainableCommander
-
-const VALUE = randomBytes(100).toString('hex')
-const TTL_MS = 3_600_000
-const SMALL_KEYS = 10_000
-const SMALL = {
-  numbers: (i: number): unknown => 7 * i,
-  objects: (i: number): unknown => ({ name: `player ${i}`, score: 7 * i }),
-}
 const delays = monitorEventLoopDelay({ resolution: 10 })
-let client: Record<'get' | 'set', (key: string, inFlight: number) => Promise<unknown>>
-let bulk: { write(entries: Map<string, unknown>): Promise<unknown>; scan(): Promise<[string, unknown][]> }
+let client: KeyValueClient
 let copies = (): number => 0
 
 serveParent<Command, Result>(async (command) => {
-  if (command.type === 'status') {
-    return { blockedMs: delays.max / 1e6 - 10, copies: copies() }
-  }
-  if (command.type === 'rest') {
-    delays.disable()
-    gc?.()
-    await sleep(2000) // pages are returned in the background
-    delays.reset()
-    delays.enable()
-    return {}
-  }
-  if ('values' in command) {
-    const entries = new Map(Array.from({ length: SMALL_KEYS }, (_, i) => [`score:${i}`, SMALL[command.values](i)]))
-    if (command.type === 'fill') return bulk.write(entries).then(() => ({}))
-    const times: number[] = []
-    while (times.length < command.rounds) {
-      const startedAt = performance.now()
-      const found = await bulk.scan()
-      times.push(performance.now() - startedAt)
-      deepStrictEqual([found.length, new Map(found)], [entries.size, entries])
+  switch (command.type) {
+    case 'status':
+      return { blockedMs: delays.max / 1e6 - 10, copies: copies() }
+    case 'rest':
+      delays.disable()
+      gc?.()
+      await sleep(2000) // pages are returned in the background
+      delays.reset()
+      delays.enable()
+      return {}
+    case 'redis':
+      client = redisClient(command)
+      return {}
+    case 'hearsay': {
+      const options = { bind: '127.0.0.1:0', key: Buffer.alloc(32, 1), join: command.seed ?? [] }
+      const node = await createNode({ ...options, plugins: [shardedMap()] })
+      const map = node.shardedMap('bench')
+      await map.ready()
+      client = mapClient(map)
+      copies = () => node.stats().rings.reduce((sum, { keys, backupKeys }) => sum + keys + backupKeys, 0)
+      return { address: node.address }
     }
-    return { medianMs: summarize(times).median }
+    default:
+      await run(command)
+      return {}
   }
-  if (command.type === 'redis') {
-    const redis = new Redis(`redis://${command.address}`)
-    bulk = {
-      write: (entries) => redis.mset(Array.from(entries, ([key, value]) => [key, JSON.stringify(value)]).flat()),
-      scan: () => scanRedis(redis),
-    }
-    const read = batch(redis, (pipeline) => pipeline)
-    // WAIT covers all earlier writes of its connection, so no write resolves before the replica has it.
-    const write = batch(redis, (pipeline) => pipeline.wait(1, 0))
-    client = {
-      get: (key, inFlight) => (inFlight === 1 ? redis.get(key) : read((pipeline) => pipeline.get(key))),
-      set: (key) => write((pipeline) => pipeline.set(key, VALUE, 'PX', TTL_MS)),
-    }
-    return {}
-  }
-  if (command.type === 'hearsay') {
-    const options = { bind: '127.0.0.1:0', key: Buffer.alloc(32, 1), join: command.address ?? [] }
-    const node = await createNode({ ...options, plugins: [ring(), shardedMap()] })
-    const map = node.shardedMap('bench')
-    await map.ready()
-    client = { get: (key) => map.get(key), set: (key) => map.set(key, VALUE, { ttlMs: TTL_MS }) }
-    bulk = {
-      write: (entries) => Promise.all(Array.from(entries, ([key, value]) => map.set(key, value))),
-      async scan() {
-        const found: [string, unknown][] = []
-        for await (const entry of map.entries({ prefix: 'score:' })) found.push(entry)
-        return found
-      },
-    }
-    copies = () => node.stats().rings.reduce((sum, { keys, backupKeys }) => sum + keys + backupKeys, 0)
-    return { address: node.address }
-  }
-  const times: number[] = []
-  let next = 0
-  const work = async (): Promise<void> => {
-    while (next < command.count) {
-      const startedAt = performance.now()
-      await client[command.type](`session:${command.from + next++}`, command.inFlight)
-      times.push(performance.now() - startedAt)
-    }
-  }
-  await Promise.all(Array.from({ length: command.inFlight }, work))
-  const { median, max } = summarize(times)
-  return { medianMs: median, maxMs: max }
 })
 
-/** Sends each `MGET` together with the next `SCAN`, so that a page costs one round trip. */
-async function scanRedis(redis: Redis): Promise<[string, unknown][]> {
-  const found: [string, unknown][] = []
-  const read = async (keys: string[]): Promise<void> => {
-    for (const [i, text] of (await redis.mget(keys)).entries())
-      found.push([keys[i] as string, JSON.parse(text as string)])
+async function run(load: Load): Promise<void> {
+  const isRight = operationOf(load)
+  let next = 0
+  const work = async (): Promise<void> => {
+    while (next < load.count)
+      if (!(await isRight(next++ % load.keys))) throw new Error(`${load.type} has given a wrong result`)
   }
-  const reads: Promise<void>[] = []
-  let cursor = '0'
-  do {
-    const [next, keys] = await redis.scan(cursor, 'MATCH', 'score:*', 'COUNT', 1000)
-    if (keys.length > 0) reads.push(read(keys))
-    cursor = next
-  } while (cursor !== '0')
-  await Promise.all(reads)
-  return found
+  await Promise.all(Array.from({ length: load.inFlight }, work))
 }
 
-/** Returns a function that adds a command to the pipeline of the current tick, and waits for that whole pipeline. */
-function batch(redis: Redis, finish: AddCommand): (add: AddCommand) => Promise<void> {
-  let pipeline: ChainableCommander
-  let done: Promise<void> | undefined
-  const send = async (): Promise<void> => {
-    pipeline = redis.pipeline()
-    await new Promise((resolve) => process.nextTick(resolve))
-    done = undefined
-    for (const [error] of (await finish(pipeline).exec()) ?? []) if (error) throw error
+/** Returns a function that runs the operation on a key, and resolves with whether its result is right. */
+function operationOf({ type, prefix, keys, bytes, ttlMs }: Load): (index: number) => Promise<boolean> {
+  const noise = createHash('shake128', { outputLength: bytes + 64 }).digest('base64')
+  const valueOf = (index: number): string => noise.slice(index % 64, (index % 64) + bytes)
+  if (type === 'set') return (i) => client.set(prefix + i, valueOf(i), ttlMs)
+  if (type === 'get') return async (i) => (await client.get(prefix + i)) === valueOf(i)
+  if (type === 'delete') return (i) => client.delete(prefix + i)
+  if (type === 'getMany') {
+    const all = Array.from({ length: keys }, (_, i) => prefix + i)
+    return async () => (await client.getMany(all)).filter((value, i) => value === valueOf(i)).length === keys
   }
-  return (add) => {
-    done ??= send()
-    add(pipeline)
-    return done
+  if (type === 'entries')
+    return async () => {
+      const found = await client.entries(prefix)
+      return found.filter(([key, value]) => value === valueOf(Number(key.slice(prefix.length)))).length === keys
+    }
+  const totals: number[] = []
+  return async (i) => {
+    const total = await client.increment(prefix + i)
+    const isNext = total === (totals[i] ?? total - 1) + 1
+    totals[i] = total
+    return isNext
   }
 }

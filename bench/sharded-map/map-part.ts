@@ -1,0 +1,71 @@
+/** The methods of a sharded map, called from one of three processes. The CPU time of all processes counts. */
+import { CertificateAuthority } from '../../test/support/certificates.ts'
+import { findPeer } from '../../test/support/peers.ts'
+import type { Part, Work } from '../all/bench.ts'
+import { MapCluster } from './map-cluster.ts'
+import type { Load } from './member-process.ts'
+
+const IN_FLIGHT = 64
+const OPERATIONS = 30_000
+/** The bytes of all values in a round. */
+const ROUND_BYTES = 60e6
+const SMALL_BYTES = 200
+
+export const part: Part = async (bench) => {
+  using authority = await CertificateAuthority.create(findPeer('openssl') ?? 'openssl')
+  await using ours = await MapCluster.hearsay()
+  await using plain = await MapCluster.redis()
+  await using secure = await MapCluster.redis(await authority.issue('redis'))
+  const prefix = bench.keyPrefix('map', ':')
+
+  /** Writes the load's keys before a load that needs them, and deletes them afterward. */
+  const compare = async (work: Omit<Work, 'via'>, given: Partial<Load> & Pick<Load, 'type'>): Promise<void> => {
+    if (!bench.wants(work.name)) return
+    const load = { prefix, keys: 10_000, bytes: SMALL_BYTES, count: OPERATIONS, inFlight: IN_FLIGHT, ...given }
+    const onAll = (cluster: MapCluster, type: 'set' | 'delete'): Promise<number> =>
+      cluster.run({ ...load, type, count: load.keys, inFlight: IN_FLIGHT })
+    const roundOf = (cluster: MapCluster) => async (): Promise<number> => {
+      if (load.type === 'delete') await onAll(cluster, 'set')
+      return cluster.run(load)
+    }
+    const clusters = load.type === 'delete' ? [] : [ours, plain, secure]
+    const isBatched = load.inFlight > 1
+    for (const cluster of load.type === 'increment' ? [] : clusters) await onAll(cluster, 'set')
+    await bench.compare(
+      { ...work, via: 'library' },
+      roundOf(ours),
+      { name: 'Redis', round: roundOf(plain), target: isBatched ? 1.5 : 2 },
+      { name: 'Redis, TLS, WAIT', round: roundOf(secure), target: isBatched ? 0.5 : 2 },
+    )
+    for (const cluster of clusters) await onAll(cluster, 'delete')
+  }
+
+  for (const bytes of bench.sizes('values', 1000)) {
+    const count = Math.min(OPERATIONS, Math.round(ROUND_BYTES / bytes))
+    for (const type of ['set', 'get'] as const)
+      await compare(
+        { name: `map: ${type} a value`, size: bytes, of: 'bytes', items: bytes },
+        { type, bytes, count, keys: Math.ceil(count / 4) },
+      )
+  }
+  for (const keys of bench.sizes('keys', 1000)) {
+    const size = { size: keys, of: 'keys' }
+    await compare({ name: 'map: set with a TTL', ...size }, { type: 'set', keys, ttlMs: 3_600_000 })
+    await compare({ name: 'map: get', ...size }, { type: 'get', keys })
+    await compare({ name: 'map: delete', ...size }, { type: 'delete', keys, count: Math.min(keys, OPERATIONS) })
+  }
+  for (const keys of bench.sizes('counters', 1))
+    await compare({ name: 'map: increment', size: keys, of: 'keys' }, { type: 'increment', keys })
+  for (const keys of bench.sizes('scans', 500))
+    for (const type of ['getMany', 'entries'] as const)
+      await compare(
+        { name: `map: ${type}`, size: keys, of: 'keys', items: keys },
+        { type, keys, bytes: 20, count: Math.ceil(OPERATIONS / keys), inFlight: 1 },
+      )
+  for (const bytes of bench.sizes('single values', SMALL_BYTES))
+    for (const type of ['set', 'get'] as const)
+      await compare(
+        { name: `map: ${type}, one at a time`, size: bytes, of: 'bytes', items: bytes },
+        { type, bytes, keys: 500, count: 2000, inFlight: 1 },
+      )
+}
