@@ -213,6 +213,26 @@ describe('the backup of a sharded map', () => {
     expect(await net.settle(restarted.size({ prefix: 'newer' }))).toBe(3000)
   })
 
+  it('applies the logouts that an older data directory lacks, however often the map has restarted since', async () => {
+    const net = virtualNetwork({ plugins: [shardedMap()] })
+    let node = await net.createNode({ dataDir: '/data' })
+    const sessions = new SessionStore(node.shardedMap('m'))
+    await net.settle(Promise.all(KEYS.map((id) => sessions.set(id, SESSION))))
+    const disk = net.disk(node).clone()
+    await net.settle(Promise.all(KEYS.map((id) => sessions.destroy(id))))
+    const chunks: Uint8Array[] = []
+    await net.settle(node.shardedMap('m').backup((chunk) => chunks.push(chunk)))
+    net.cutPower(node)
+    node = await net.createNode({ dataDir: '/data', disk })
+    for (let restarts = 0; restarts < 10; restarts++) {
+      const map = node.shardedMap('m')
+      await net.settle(Promise.all(KEYS.map((key) => map.set(`other-${key}`, restarts))))
+      net.cutPower(node)
+      node = await net.restart(node, { dataDir: '/data' })
+    }
+    expect(await net.settle(node.shardedMap('m').restore(() => chunks))).toMatchObject({ deleted: 200 })
+  })
+
   it('undoes no deletion when it is restored again, but adds the keys that were lost meanwhile', async () => {
     const source = await start(1)
     await source.all((key) => source.members[0].map.set(key, key))

@@ -115,7 +115,8 @@ class Restorer {
     const isReused = (entry: Entry): boolean => String(this.#decode(entry)).startsWith(REUSE_MARK)
     const isSession = (entry: Entry): boolean =>
       entry.isEvictable || this.#service.signInRoleOf(record.key, entry.value) === 'session'
-    if (current !== undefined && (!isSession(current) || hasHeld(shard, record) || isReused(current))) return 'skipped'
+    const isLater = (entry: Entry): boolean => entry.version > record.version && hasHeld(shard, record)
+    if (current !== undefined && (!isSession(current) || isLater(current) || isReused(current))) return 'skipped'
     if (current === undefined && shards.local.tombstones >= shards.account.maxTombstones) return 'skipped' // keep the newer ones
     const expiresAt = Math.max(this.#expiryOf(record), current?.expiresAt ?? 0, this.#now + MIN_TOMBSTONE_MS)
     const create: Create = (dot) => new Entry(dot, null, expiresAt)

@@ -142,5 +142,7 @@ it('refuses a pattern or a list in place of the options of clear(), and deletes 
   await net.settle(map.set('kept', 1))
   for (const given of [/^user:/, new Set(['user:asha']), new Map([['prefix', 'user:']]), map.keys({ prefix: 'user:' })])
     expect(await codeOf(map.clear(given as object))).toBe('ERR_BAD_OPTION')
+  expect(await codeOf(map.clear(Promise.resolve({ prefix: 'user:' }) as object))).toBe('ERR_BAD_OPTION')
+  await net.settle(map.clear(Object.create({ prefix: 'user:' }) as object))
   expect(await net.settle(map.size())).toBe(1)
 })

@@ -356,10 +356,11 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
   #checkScan(options: ShardedMapScanOptions): ShardedMapScanOptions {
     this.#check('', options, RULES.scan)
     // These have no property `prefix`, and so would select every key.
-    if (options instanceof RegExp || Symbol.iterator in options || Symbol.asyncIterator in options)
-      throw badOption('keys are selected by a prefix, and not by a pattern or a list: pass { prefix }')
-    checkKey(options.prefix ?? '')
-    return { ...options }
+    if (options instanceof RegExp || [Symbol.iterator, Symbol.asyncIterator, 'then'].some((name) => name in options))
+      throw badOption('keys are selected by a prefix, and not by a pattern, a list or a promise: pass { prefix }')
+    const { prefix, signal, timeoutMs } = options
+    checkKey(prefix ?? '')
+    return { prefix, signal, timeoutMs }
   }
 }
 

@@ -27,7 +27,7 @@ export const MAX_KEY_LENGTH = 1024
 /** A version vector keeps this many recent writers, and also every writer of an entry that still exists. */
 const RECENT_WRITERS = 8
 /** A copy remembers this many of the latest gaps in its history. */
-const MAX_GAPS = 4
+const MAX_GAPS = 8
 /** Values up to this size are kept as strings, which need a third of the memory of a small `Uint8Array`. */
 const MAX_PACKED_BYTES = 2048
 const MAX_TTL_MS = 1e15
