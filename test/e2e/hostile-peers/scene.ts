@@ -193,7 +193,8 @@ export class Scene {
       })
       const text = await response.text()
       const type = response.headers.get('content-type') ?? 'no type'
-      if (text !== '' && !SAFE_TYPE.test(type)) fail(`was served as ${type}`)
+      const isDownload = path.startsWith('hearsay/map/backup') && type === 'application/octet-stream'
+      if (text !== '' && !isDownload && !SAFE_TYPE.test(type)) fail(`was served as ${type}`)
       if (response.status >= 300 && response.status < 400) fail('was redirected')
       if (text.includes('ERR_INTERNAL')) fail(`failed with ${text.slice(0, 200)}`)
       for (const [name] of response.headers) if (!SAFE_HEADER.test(name)) fail(`has the header ${name}`)
