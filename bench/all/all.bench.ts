@@ -19,7 +19,7 @@ const only = values.only === undefined ? undefined : new RegExp(values.only)
 const bench = new Bench({ seed, only, onRow: (row) => console.error(formatRow(row)) })
 
 prepareRedis()
-for (const [name, load] of select(Object.entries(PARTS), ([name]) => name, positionals)) {
+for (const [name, load] of select(Object.entries(PARTS), ([key]) => key, positionals)) {
   const startedAt = performance.now()
   await (await load()).part(bench)
   console.error(`${name} took ${Math.round((performance.now() - startedAt) / 1000)} s`)

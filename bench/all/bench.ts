@@ -63,6 +63,11 @@ export class Bench {
     this.#options = options
   }
 
+  /** See {@link BenchOptions.isQuick}. */
+  get isQuick(): boolean {
+    return this.#options.isQuick === true
+  }
+
   /** Returns whether any of these names is selected, so that a part can skip a costly set-up. */
   wants(...names: readonly string[]): boolean {
     return names.some((name) => this.#options.only?.test(name) ?? true)
@@ -71,7 +76,7 @@ export class Bench {
   /** Returns a size within a quarter of `typical`, and ten and a hundred times that size. */
   sizes(name: string, typical: number): number[] {
     const small = Math.max(1, Math.round(typical * (0.75 + 0.5 * randomFloat(this.#random(name)))))
-    return this.#options.isQuick === true ? [small] : [small, 10 * small, 100 * small]
+    return this.isQuick ? [small] : [small, 10 * small, 100 * small]
   }
 
   /** Returns the start of a key, with one to three words that each end in `separator`. */

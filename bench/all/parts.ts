@@ -3,4 +3,8 @@ import type { Part } from './bench.ts'
 /** The parts of `npm run bench -- all`. Each is loaded when it runs. */
 export const PARTS: Readonly<Record<string, () => Promise<{ readonly part: Part }>>> = {
   map: () => import('../sharded-map/map-part.ts'),
+  adapters: () => import('../sharded-map/adapters-part.ts'),
+  express: () => import('../sharded-map/express-part.ts'),
+  node: () => import('../node/node-part.ts'),
+  rpc: () => import('../rpc/rpc-part.ts'),
 }

@@ -25,7 +25,7 @@ export function findPoorScaling(rows: readonly Row[]): string[] {
   const perItem = ({ ours, work }: Row): number => ours / (work.items ?? 1)
   const problems = new Set<string>()
   for (const series of Map.groupBy(rows, ({ work, rival }) => `${work.name} ${work.via} ${rival}`).values())
-    for (const [i, row] of series.entries()) {
+    for (const [i, row] of series.sort((a, b) => a.work.size - b.work.size).entries()) {
       const { work } = row
       const growth = perItem(row) / perItem(series[i - 1] ?? row)
       if (growth > MAX_GROWTH)

@@ -1,21 +1,20 @@
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
-import * as http from 'node:http'
-import * as https from 'node:https'
+import type { RequestListener } from 'node:http'
+import { Agent, createServer, request } from 'node:https'
 import type { AddressInfo } from 'node:net'
-import { createNode } from '../../packages/hearsay/src/index.ts'
+import { createNode } from 'hearsay'
 import { serveParent } from '../support/forked-process.ts'
 
 /** The way that two processes talk. */
-export type Contestant = 'node:http' | 'hearsay' | 'node:https' | 'hearsay, encrypted'
+export type Contestant = 'node:https' | 'hearsay'
 
 /** A command for one of the two processes. Each responds with a string. */
 export type Command =
   | { readonly type: 'serve'; readonly contestant: Contestant }
   | { readonly type: 'connect'; readonly contestant: Contestant; readonly address: string }
   | { readonly type: 'call'; readonly requests: number; readonly concurrency: number; readonly bytes: number }
-  | { readonly type: 'cpu' }
 
 /** The files of the HTTPS server's certificate. */
 const [cert, key, ca] = process.argv.slice(2).map((file) => readFileSync(file))
@@ -26,26 +25,24 @@ serveParent<Command, string>(async (command) => {
   if (command.type === 'serve') return serve(command.contestant)
   if (command.type === 'connect') call = await connect(command.contestant, command.address)
   if (command.type === 'call') await callRepeatedly(command)
-  const { user, system } = process.cpuUsage()
-  return String(user + system)
+  return ''
 })
 
 async function serve(contestant: Contestant): Promise<string> {
-  if (contestant === 'node:http' || contestant === 'node:https') {
-    const echo: http.RequestListener = (incoming, response) => readBody(incoming, (body) => response.end(body))
-    const server = contestant === 'node:http' ? http.createServer(echo) : https.createServer({ cert, key }, echo)
+  if (contestant === 'node:https') {
+    const echo: RequestListener = (incoming, response) => readBody(incoming, (body) => response.end(body))
+    const server = createServer({ cert, key }, echo)
     server.keepAliveTimeout = 0
     await once(server.listen(0, '127.0.0.1'), 'listening')
     return String((server.address() as AddressInfo).port)
   }
-  const node = await createNode({ name: 'server', bind: '127.0.0.1:0', ...keyOf(contestant) })
+  const node = await createNode({ name: 'server', bind: '127.0.0.1:0', key: KEY })
   node.handle('echo', (payload) => payload)
   return node.address
 }
 
 async function connect(contestant: Contestant, address: string): Promise<typeof call> {
-  if (contestant === 'node:http' || contestant === 'node:https') {
-    const { Agent, request } = contestant === 'node:http' ? http : https
+  if (contestant === 'node:https') {
     const agent = new Agent({ keepAlive: true })
     const options = { host: '127.0.0.1', port: Number(address), method: 'POST', agent, ca }
     return (payload) =>
@@ -55,7 +52,7 @@ async function connect(contestant: Contestant, address: string): Promise<typeof 
           .end(payload),
       )
   }
-  const node = await createNode({ name: 'client', bind: '127.0.0.1:0', join: address, ...keyOf(contestant) })
+  const node = await createNode({ name: 'client', bind: '127.0.0.1:0', join: address, key: KEY })
   await node.ready()
   return (payload) => node.request('server', 'echo', payload)
 }
@@ -64,7 +61,7 @@ async function callRepeatedly({ requests, concurrency, bytes }: Extract<Command,
   const payload = randomBytes(bytes)
   const caller = async (): Promise<void> => {
     for (let i = 0; i < requests / concurrency; i++)
-      if ((await call(payload)).length !== bytes) throw new Error('the response has the wrong length')
+      if (!payload.equals(await call(payload))) throw new Error('the response differs from the request')
   }
   await Promise.all(Array.from({ length: concurrency }, caller))
 }
@@ -72,8 +69,4 @@ async function callRepeatedly({ requests, concurrency, bytes }: Extract<Command,
 function readBody(stream: NodeJS.ReadableStream, onEnd: (body: Buffer) => void): void {
   const chunks: Buffer[] = []
   stream.on('data', (chunk: Buffer) => chunks.push(chunk)).on('end', () => onEnd(Buffer.concat(chunks)))
-}
-
-function keyOf(contestant: Contestant): { key?: Uint8Array } {
-  return contestant === 'hearsay, encrypted' ? { key: KEY } : {}
 }

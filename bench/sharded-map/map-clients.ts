@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import { type ShardedMap } from 'hearsay/plugins'
+import type { ShardedMap } from 'hearsay/plugins'
 import { type ChainableCommander, Redis } from 'ioredis'
 
 /** The operations that a sharded map and Redis have in common. Values are text. */
@@ -26,7 +26,7 @@ export interface RedisSettings {
 type AddCommand = (pipeline: ChainableCommander) => ChainableCommander
 
 /** Uses a sharded map with its default codec. */
-export function mapClient(map: ShardedMap<unknown>): KeyValueClient {
+export function mapClient(map: ShardedMap): KeyValueClient {
   return {
     get: (key) => map.get(key),
     getMany: (keys) => map.getMany(keys),

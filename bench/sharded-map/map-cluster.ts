@@ -1,5 +1,5 @@
-import { fileURLToPath } from 'node:url'
 import type { TlsFiles } from 'hearsay-common/node'
+import { builtScript } from '../../test/support/project.ts'
 import { ForkedProcess } from '../support/forked-process.ts'
 import { cpuMicrosecondsOf, residentMiB } from '../support/process-cost.ts'
 import { type ReplicatedRedis, startReplicatedRedis } from '../support/redis.ts'
@@ -7,7 +7,7 @@ import type { Command, Load, Result } from './member-process.ts'
 
 type Member = ForkedProcess<Command, Result>
 
-const SCRIPT = fileURLToPath(new URL('../sharded-map/member-process.js', import.meta.url))
+const SCRIPT = builtScript('bench/sharded-map/member-process.js')
 
 /** Three application processes, with either an encrypted map and one backup, or a Redis primary and one replica. */
 export class MapCluster implements AsyncDisposable {

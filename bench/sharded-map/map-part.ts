@@ -22,6 +22,7 @@ export const part: Part = async (bench) => {
   const compare = async (work: Omit<Work, 'via'>, given: Partial<Load> & Pick<Load, 'type'>): Promise<void> => {
     if (!bench.wants(work.name)) return
     const load = { prefix, keys: 10_000, bytes: SMALL_BYTES, count: OPERATIONS, inFlight: IN_FLIGHT, ...given }
+    if (bench.isQuick) load.count = Math.min(load.count, 500)
     const onAll = (cluster: MapCluster, type: 'set' | 'delete'): Promise<number> =>
       cluster.run({ ...load, type, count: load.keys, inFlight: IN_FLIGHT })
     const roundOf = (cluster: MapCluster) => async (): Promise<number> => {

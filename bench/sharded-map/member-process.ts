@@ -2,9 +2,9 @@
 import { createHash } from 'node:crypto'
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { createNode } from 'hearsay'
-import { shardedMap } from 'hearsay/plugins'
+import type { ShardedMap } from 'hearsay/plugins'
 import { serveParent } from '../support/forked-process.ts'
+import type { AdapterName } from './adapter-clients.ts'
 import { type KeyValueClient, mapClient, type RedisSettings, redisClient } from './map-clients.ts'
 
 /** Operations that cycle through the keys from `prefix + 0` to `prefix + (keys - 1)`. */
@@ -16,6 +16,8 @@ export interface Load {
   readonly count: number
   readonly inFlight: number
   readonly ttlMs?: number
+  /** The library through which the operations go, if any. */
+  readonly adapter?: AdapterName
 }
 
 /** A command of the parent. */
@@ -37,7 +39,10 @@ export interface Result {
 }
 
 const delays = monitorEventLoopDelay({ resolution: 10 })
-let client: KeyValueClient
+const adapters = new Map<AdapterName, Partial<KeyValueClient>>()
+let direct: KeyValueClient
+/** The map, or the URL of Redis. */
+let backend: ShardedMap | string
 let copies = (): number => 0
 
 serveParent<Command, Result>(async (command) => {
@@ -52,14 +57,16 @@ serveParent<Command, Result>(async (command) => {
       delays.enable()
       return {}
     case 'redis':
-      client = redisClient(command)
+      direct = redisClient(command)
+      backend = command.url
       return {}
     case 'hearsay': {
+      const [{ createNode }, { ring, shardedMap }] = await Promise.all([import('hearsay'), import('hearsay/plugins')])
       const options = { bind: '127.0.0.1:0', key: Buffer.alloc(32, 1), join: command.seed ?? [] }
-      const node = await createNode({ ...options, plugins: [shardedMap()] })
-      const map = node.shardedMap('bench')
+      const node = await createNode({ ...options, plugins: [ring(), shardedMap()] })
+      const map = (backend = node.shardedMap('bench'))
       await map.ready()
-      client = mapClient(map)
+      direct = mapClient(map)
       copies = () => node.stats().rings.reduce((sum, { keys, backupKeys }) => sum + keys + backupKeys, 0)
       return { address: node.address }
     }
@@ -69,8 +76,16 @@ serveParent<Command, Result>(async (command) => {
   }
 })
 
+/** All adapters share one map. That works, because their keys differ, and none of them is a cache. */
+async function clientOf(name: AdapterName): Promise<KeyValueClient> {
+  const adapter = (await import('./adapter-clients.ts')).ADAPTERS[name]
+  if (!adapters.has(name))
+    adapters.set(name, await (typeof backend === 'string' ? adapter.redis(backend) : adapter.hearsay(backend)))
+  return adapters.get(name) as KeyValueClient
+}
+
 async function run(load: Load): Promise<void> {
-  const isRight = operationOf(load)
+  const isRight = operationOf(load.adapter === undefined ? direct : await clientOf(load.adapter), load)
   let next = 0
   const work = async (): Promise<void> => {
     while (next < load.count)
@@ -80,7 +95,10 @@ async function run(load: Load): Promise<void> {
 }
 
 /** Returns a function that runs the operation on a key, and resolves with whether its result is right. */
-function operationOf({ type, prefix, keys, bytes, ttlMs }: Load): (index: number) => Promise<boolean> {
+function operationOf(
+  client: KeyValueClient,
+  { type, prefix, keys, bytes, ttlMs }: Load,
+): (index: number) => Promise<boolean> {
   const noise = createHash('shake128', { outputLength: bytes + 64 }).digest('base64')
   const valueOf = (index: number): string => noise.slice(index % 64, (index % 64) + bytes)
   if (type === 'set') return (i) => client.set(prefix + i, valueOf(i), ttlMs)

@@ -289,12 +289,12 @@ describe('hearsay map import', { timeout: 60_000 }, () => {
     const { url, redis } = await startRedis()
     const { command, map } = await startCluster()
     const [old, next] = [redisStorage({ client: redis as never }), hearsayStorage(map)]
-    const session = (updatedAt: number): string => JSON.stringify({ session: { token: 'token', updatedAt } })
-    await old.set('token', session(1), 3600)
+    const signedIn = (updatedAt: number): string => JSON.stringify({ session: { token: 'token', updatedAt } })
+    await old.set('token', signedIn(1), 3600)
     const follower = new TestProcess(process.execPath, [HEARSAY, ...command(url, 'better-auth', '--follow')])
     onTestFinished(() => follower.kill())
     await waitUntil('the first pass has ended', () => follower.output.includes('following Redis'))
-    await next.set('token', session(2), 3600)
+    await next.set('token', signedIn(2), 3600)
     await old.delete('token')
     process.kill(follower.pid, 'SIGINT')
     await follower.exited
