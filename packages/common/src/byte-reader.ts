@@ -1,4 +1,5 @@
 import { DecodeError } from './error-classes.ts'
+import { MAX_INLINE_BYTES } from './latin1.ts'
 import { decodeUtf8 } from './utf8.ts'
 import { VarintReader } from './varint.ts'
 
@@ -83,7 +84,17 @@ export class ByteReader {
 
   /** Reads and copies length-prefixed bytes. @throws {DecodeError} */
   bytes(label: string): Uint8Array {
-    return this.raw(label, this.integer(`the length of ${label}`)).slice()
+    return this.copy(label, this.integer(`the length of ${label}`))
+  }
+
+  /** @internal Reads and copies `length` bytes. @throws {DecodeError} */
+  copy(label: string, length: number): Uint8Array {
+    const { at } = this.#reader
+    if (length > MAX_INLINE_BYTES || !(at + length <= this.#length)) return this.raw(label, length).slice()
+    const copy = new Uint8Array(length)
+    for (let i = 0; i < length; i++) copy[i] = this.#bytes[at + i] as number
+    this.#reader.skip(length)
+    return copy
   }
 
   /** Returns a copy of all remaining bytes. */

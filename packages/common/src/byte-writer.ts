@@ -1,9 +1,9 @@
+import { MAX_INLINE_BYTES, writeLatin1 } from './latin1.ts'
 import type { Slab } from './slab.ts'
 import { utf8Length, writeUtf8 } from './utf8.ts'
-import { varintLength, writeVarint } from './varint.ts'
+import { MAX_VARINT_BYTES, writeVarint } from './varint.ts'
 
-/** V8 keeps an array up to this size on its heap. */
-const INITIAL_BYTES = 64
+const DOUBLE = new DataView(new ArrayBuffer(8))
 
 /**
  * A growable output buffer. A custom CRDT state encodes itself into a `ByteWriter`.
@@ -16,7 +16,7 @@ const INITIAL_BYTES = 64
  */
 export class ByteWriter {
   readonly #slab: Slab | undefined
-  #bytes: Uint8Array = new Uint8Array(INITIAL_BYTES)
+  #bytes: Uint8Array = new Uint8Array(MAX_INLINE_BYTES)
   #length = 0
 
   /** @internal The slab supplies the memory for a short-lived message, which is cheaper than a buffer of its own. */
@@ -29,9 +29,9 @@ export class ByteWriter {
     return this.#length
   }
 
-  /** @internal Starts again in the same buffer, which overwrites any view of it. */
-  clear(): this {
-    this.#length = 0
+  /** @internal Discards all but the first `length` bytes. Later writes overwrite any view of the others. */
+  clear(length = 0): this {
+    this.#length = length
     return this
   }
 
@@ -42,14 +42,15 @@ export class ByteWriter {
 
   /** Writes an integer in [0, 2^53) as a varint. @throws {RangeError} */
   integer(value: number): void {
-    const at = this.#grow(varintLength(value))
-    writeVarint(value, this.#bytes, at)
+    this.#makeRoom(MAX_VARINT_BYTES)
+    this.#length = writeVarint(value, this.#bytes, this.#length)
   }
 
   /** Writes a big-endian double. */
   double(value: number): void {
     const at = this.#grow(8)
-    new DataView(this.#bytes.buffer).setFloat64(this.#bytes.byteOffset + at, value)
+    DOUBLE.setFloat64(0, value)
+    for (let i = 0; i < 8; i++) this.#bytes[at + i] = DOUBLE.getUint8(i)
   }
 
   /** Writes bytes without a length prefix. */
@@ -61,8 +62,13 @@ export class ByteWriter {
   /** @internal Writes one byte per character, without a length prefix. */
   latin1(text: string): void {
     const at = this.#grow(text.length)
-    const bytes = this.#bytes
-    for (let i = 0; i < text.length; i++) bytes[at + i] = text.charCodeAt(i)
+    writeLatin1(text, this.#bytes, at)
+  }
+
+  /** @internal Adds `length` bytes, and returns a view through which the caller fills them. */
+  reserve(length: number): Uint8Array {
+    const at = this.#grow(length)
+    return this.#bytes.subarray(at, this.#length)
   }
 
   /** Writes length-prefixed bytes. */
@@ -81,20 +87,27 @@ export class ByteWriter {
 
   /** Returns a copy of the bytes written. */
   toBytes(): Uint8Array {
-    const isView = this.#slab !== undefined && this.#length > INITIAL_BYTES
-    return isView ? this.#bytes.subarray(0, this.#length) : this.#bytes.slice(0, this.#length)
+    return this.#slab === undefined ? this.#bytes.slice(0, this.#length) : this.view()
+  }
+
+  /** @internal Returns the bytes written, without a copy unless they are few. */
+  view(): Uint8Array {
+    const length = this.#length
+    return length > MAX_INLINE_BYTES ? this.#bytes.subarray(0, length) : this.#bytes.slice(0, length)
   }
 
   /** Reserves `length` bytes and returns their offset. */
   #grow(length: number): number {
-    const at = this.#length
+    this.#makeRoom(length)
     this.#length += length
-    if (this.#length > this.#bytes.length) {
-      const size = Math.max(this.#length, 2 * this.#bytes.length)
-      const larger = this.#slab?.allocate(size + INITIAL_BYTES) ?? new Uint8Array(size)
-      larger.set(this.#bytes)
-      this.#bytes = larger
-    }
-    return at
+    return this.#length - length
+  }
+
+  #makeRoom(length: number): void {
+    if (this.#length + length <= this.#bytes.length) return
+    const size = Math.max(this.#length + length, 2 * this.#bytes.length)
+    const larger = this.#slab?.allocate(size + MAX_INLINE_BYTES) ?? new Uint8Array(size)
+    larger.set(this.#bytes)
+    this.#bytes = larger
   }
 }

@@ -1,3 +1,4 @@
+import { decodeLatin1 } from './latin1.ts'
 import { flatString } from './text.ts'
 
 /**
@@ -10,6 +11,9 @@ const MAX_UNITS = 2048
 
 /** Decodes `bytes[start, end)`. */
 export function decodeUtf8(bytes: Uint8Array, start = 0, end: number = bytes.length): string {
+  let asciiEnd = start
+  while (asciiEnd < end && (bytes[asciiEnd] as number) < 0x80) asciiEnd++
+  if (asciiEnd === end) return decodeLatin1(bytes, start, end)
   let units: number[] = []
   let text = ''
   let at = start
@@ -109,7 +113,7 @@ export function decodeWtf8(bytes: Uint8Array, utf8: { decode(bytes: Uint8Array):
 
 /** Returns whether `text` contains an unpaired surrogate. Such a string may change when it is encoded and decoded. */
 export function hasLoneSurrogate(text: string): boolean {
-  return /[\ud800-\udfff]/.test(text) && /\p{Surrogate}/u.test(text) // the first test is several times faster
+  return !text.isWellFormed()
 }
 
 function isEscapedByte(unit: number): boolean {

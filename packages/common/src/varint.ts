@@ -2,6 +2,13 @@
  * Variable-length encoding of unsigned integers below 2^53 (LEB128, as in protobuf): seven bits per byte, least
  * significant first, with the high bit set on every byte but the last.
  */
+import { MAX_INLINE_BYTES } from './latin1.ts'
+import { decodeUtf8 } from './utf8.ts'
+
+/** The most bytes of a varint. */
+export const MAX_VARINT_BYTES = 8
+/** The range of four bytes of a varint. Below it, arithmetic needs no floating point. */
+const HALF = 2 ** 28
 
 /** Returns the number of bytes that {@link writeVarint} writes for `value`. */
 export function varintLength(value: number): number {
@@ -18,7 +25,11 @@ export function writeVarint(value: number, into: Uint8Array, offset: number): nu
   if (!Number.isSafeInteger(value) || value < 0) throw new RangeError(`${value} is not an integer in [0, 2^53)`)
   let at = offset
   let rest = value
-  for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) into[at++] = (rest & 0x7f) | 0x80
+  if (value >= HALF) {
+    rest = Math.floor(value / HALF)
+    for (let low = (value - rest * HALF) | 0; at < offset + 4; low >>= 7) into[at++] = low | 0x80
+  }
+  for (rest |= 0; rest >= 0x80; rest >>= 7) into[at++] = rest | 0x80
   into[at++] = rest
   return at
 }
@@ -39,12 +50,24 @@ export class VarintReader {
 
   /** Returns the next integer. Returns NaN if the encoding is truncated, or if the value is 2^53 or more. */
   next(): number {
-    let value = 0
-    for (let scale = 1; this.at < this.#end; scale *= 0x80) {
-      const byte = this.#bytes[this.at++] as number
+    const bytes = this.#bytes
+    const end = this.#end
+    let { at } = this
+    let low = 0
+    for (let shift = 0; shift < 28 && at < end; shift += 7) {
+      const byte = bytes[at++] as number
+      low |= (byte & 0x7f) << shift
+      if (byte >= 0x80) continue
+      this.at = at
+      return low
+    }
+    for (let value = low, scale = HALF; at < end; scale *= 0x80) {
+      const byte = bytes[at++] as number
       value += (byte & 0x7f) * scale
       if (value > Number.MAX_SAFE_INTEGER) break
-      if (byte < 0x80) return value
+      if (byte >= 0x80) continue
+      this.at = at
+      return value
     }
     this.at = Number.NaN
     return Number.NaN
@@ -67,6 +90,13 @@ export class VarintReader {
     const taken = this.#view(this.at, end)
     this.at = end
     return taken
+  }
+
+  /** @internal Decodes the next `length` bytes as UTF-8. Returns `undefined` if fewer remain. */
+  text(length: number): string | undefined {
+    const start = this.at
+    this.skip(length)
+    return Number.isNaN(this.at) ? undefined : decodeUtf8(this.#bytes, start, this.at)
   }
 
   /** Skips `length` bytes. */
@@ -96,8 +126,14 @@ export class VarintReader {
 
   /**
    * Returns a view of the input. The view is a plain Uint8Array, because a Buffer's `slice()` would not make a copy.
+   * A part of a small input is copied instead, which is cheaper.
    */
   #view(start: number, end: number): Uint8Array {
+    if (this.#bytes.length <= MAX_INLINE_BYTES) {
+      const copy = new Uint8Array(end - start)
+      for (let i = start; i < end; i++) copy[i - start] = this.#bytes[i] as number
+      return copy
+    }
     const { buffer, byteOffset } = this.#bytes
     return new Uint8Array(buffer, byteOffset + start, end - start)
   }

@@ -1,4 +1,5 @@
 import { Replication } from '../../../packages/hearsay/src/features/sharded-map/protocol/replication.ts'
+import { join } from '../../../packages/hearsay/src/features/sharded-map/protocol/rope.ts'
 import { virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
 import { wrap } from '../../features/sharded-map/instruments.ts'
 import { mapPlugins } from '../../features/sharded-map/workload.ts'
@@ -24,10 +25,10 @@ export async function attackReplicas(attack: Attack, sequence: number, requireQu
   let hits = 0
   const restore = wrap(Replication.prototype, 'onBatch', (self, onBatch, peer, batch) => {
     if (net.nodes.length === 2) honest.set(self, peer)
-    const isHostile =
-      (honest.get(self) ?? peer) !== peer && batch.header.sequence === sequence && batch.records.length > 0
+    const records = join(batch.records)
+    const isHostile = (honest.get(self) ?? peer) !== peer && batch.header.sequence === sequence && records.length > 0
     hits += Number(isHostile)
-    onBatch(peer, isHostile ? { ...batch, records: attack.answer(batch.records, batch.records) as Uint8Array } : batch)
+    onBatch(peer, isHostile ? { ...batch, records: attack.answer(records, records) as Uint8Array } : batch)
   })
   try {
     const victims = [await start('a'), await start('b')]

@@ -12,6 +12,7 @@ import type {
 import { type LinkRecord, readRecords } from '../../../packages/hearsay/src/features/sharded-map/protocol/records.ts'
 import type { Replication } from '../../../packages/hearsay/src/features/sharded-map/protocol/replication.ts'
 import { ReplicationLayer } from '../../../packages/hearsay/src/features/sharded-map/protocol/replication-layer.ts'
+import { join } from '../../../packages/hearsay/src/features/sharded-map/protocol/rope.ts'
 import { Entry, ShardCopy } from '../../../packages/hearsay/src/features/sharded-map/protocol/shard-copy.ts'
 import { shardOf } from '../../../packages/hearsay/src/features/sharded-map/protocol/shards.ts'
 import { MemoryStorage } from '../../../packages/hearsay/src/features/store/protocol/replica/storage.ts'
@@ -233,7 +234,7 @@ export class ScriptedCluster {
 
   /** During a view change, the messages that only acknowledge others are left out. */
   #logBatch(from: Member, to: Member, { header, records }: ReplicationBatch): void {
-    const parts = readRecords(records, ANY_CLOCK).map((record) => this.#describeRecord(record))
+    const parts = readRecords(join(records), ANY_CLOCK).map((record) => this.#describeRecord(record))
     const isSettled = [...this.#members.values()].every(({ replication }) => replication.isSettled)
     const link = to.replication.change.participants.find((other) => other.link.peer === from.peer)?.link
     if (isSettled && link !== undefined && header.received > link.acknowledged) parts.push('stored')

@@ -33,8 +33,10 @@ const RECORDED = {
   'idle second with a map': { datagrams: 68, writes: 0, bytes: 8270, timers: 51.4 },
   'map read': { datagrams: 0, writes: 1.55, bytes: 69, timers: 1.13 },
   'map write of 1 KiB': { datagrams: 0, writes: 4.66, bytes: 2212, timers: 2.13 },
-  'burst of 64 map reads': { datagrams: 0, writes: 14.12, bytes: 1460, timers: 51.54 },
+  'burst of 64 map reads': { datagrams: 0, writes: 14.12, bytes: 1460, timers: 4.45 },
+  'burst of 64 map writes': { datagrams: 0, writes: 143.15, bytes: 11_864, timers: 63.6 },
   'web request with a rate limit and a session': { datagrams: 0, writes: 5.04, bytes: 384, timers: 3.63 },
+  'idle second with keys that expire': { datagrams: 67.15, writes: 0, bytes: 8157, timers: 51.1 },
 } satisfies Record<string, Counts>
 
 type Node = Awaited<ReturnType<ReturnType<typeof createNetwork>['createNode']>>
@@ -73,6 +75,19 @@ const WORKLOADS: Readonly<Record<keyof typeof RECORDED, Workload>> = {
     perSecond: 10,
     open: (node) =>
       withMap(node, (map, index) => Promise.all(Array.from({ length: 64 }, (_, i) => map.get(`${index} ${i}`)))),
+  },
+  'burst of 64 map writes': {
+    perSecond: 10,
+    open: (node) =>
+      withMap(node, (map, index) => Promise.all(Array.from({ length: 64 }, (_, i) => map.set(`${index} ${i}`, i)))),
+  },
+  'idle second with keys that expire': {
+    perSecond: 1,
+    async open(node) {
+      const map = node.shardedMap('map')
+      await Promise.all(Array.from({ length: 20 }, (_, i) => map.set(`${node.name} ${i}`, i, { ttlMs: 3_600_000 })))
+      return () => {}
+    },
   },
   'web request with a rate limit and a session': {
     perSecond: 100,

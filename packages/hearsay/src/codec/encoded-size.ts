@@ -10,14 +10,21 @@ const MIN_MEASURED_BYTES = 256 * 1024
 const MIN_REMEMBERED_BYTES = 4096
 const MAX_MEASURED_NESTING = 64
 
-/** The output buffer for one value. */
+/** The output buffer for one value at a time. */
 export class ValueWriter extends ByteWriter {
-  readonly #value: unknown
+  #value: unknown
   #checkAt = MIN_MEASURED_BYTES
 
   constructor(value: unknown) {
     super()
     this.#value = value
+  }
+
+  /** Starts again with another value. */
+  reset(value: unknown): this {
+    this.#value = value
+    this.#checkAt = MIN_MEASURED_BYTES
+    return this.clear()
   }
 
   /** Call it before writing each part of the value. @throws {HearsayError} `ERR_TOO_LARGE` */

@@ -1,4 +1,4 @@
-import { decodeUtf8, encodeUtf8, type VarintReader, WireError } from 'hearsay-common'
+import { decodeUtf8, encodeUtf8, MAX_VARINT_BYTES, type VarintReader, WireError, writeVarint } from 'hearsay-common'
 import type { Address } from './address-book.ts'
 import type { PeerId } from './env.ts'
 
@@ -83,8 +83,12 @@ const HASH_BYTES = 32
 
 /** A length-prefixed UTF-8 string. */
 export const TEXT: Field<string> = {
-  write: (sink, value) => writeBytes(sink, encodeUtf8(value)),
-  read: (reader) => decodeUtf8(readBytes(reader)),
+  write: (sink, value) => (value === '' ? sink.byte(0) : writeBytes(sink, encodeUtf8(value))),
+  read(reader) {
+    const text = reader.text(readUint(reader))
+    if (text === undefined) throw truncated()
+    return text
+  },
 }
 
 /**
@@ -172,11 +176,12 @@ export function record<T extends object>(fields: { readonly [K in keyof Required
   }
 }
 
+const VARINT = new Uint8Array(MAX_VARINT_BYTES)
+
 function writeUint(sink: Sink, value: number): void {
   if (!Number.isSafeInteger(value) || value < 0) throw new RangeError(`${value} is not an integer in [0, 2^53)`)
-  let rest = value
-  for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) sink.byte((rest % 0x80) | 0x80)
-  sink.byte(rest)
+  if (value < 0x80) return sink.byte(value)
+  for (let i = 0, end = writeVarint(value, VARINT, 0); i < end; i++) sink.byte(VARINT[i] as number)
 }
 
 /**

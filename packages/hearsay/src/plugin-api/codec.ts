@@ -12,7 +12,7 @@ import {
   withMethods,
 } from 'hearsay-common'
 import { stringifyBounded } from '../codec/encoded-size.ts'
-import { decodeStructured, encodeStructured } from './structured-codec.ts'
+import { decodeStructured, encodeBriefly, encodeStructured } from './structured-codec.ts'
 
 /**
  * Converts values to and from bytes.
@@ -229,7 +229,7 @@ function asynchronousCodec(): HearsayError {
 export function encodeValue(codec: Codec<unknown>, value: unknown): Uint8Array {
   let encoded: unknown
   try {
-    encoded = codec.encode(value)
+    encoded = codec === CODECS.structured ? encodeBriefly(value) : codec.encode(value)
   } catch (cause) {
     if (cause instanceof HearsayError) throw cause
     throw new HearsayError('ERR_BAD_OPTION', `cannot encode the value: ${errorMessage(cause)}`, { cause })

@@ -176,3 +176,15 @@ describe('the structured codec', () => {
     await expect(writer.set('k', /a/ as never)).rejects.toMatchObject({ code: 'ERR_NOT_PLAIN' })
   })
 })
+it('encodes a value whose getter encodes another one, although both share a buffer', () => {
+  const text = 'é'.repeat(100) + 'x'.repeat(100)
+  const outer = {
+    first: text,
+    get inner() {
+      return encodeStructured('y'.repeat(300))
+    },
+  }
+  const bytes = encodeStructured(outer)
+  encodeStructured('z'.repeat(1000))
+  expect(decodeStructured(bytes)).toEqual({ first: text, inner: outer.inner })
+})

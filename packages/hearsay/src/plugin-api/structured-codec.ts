@@ -6,11 +6,10 @@ import { hasCollisions } from './hash-collisions.ts'
 const MAX_NESTING = 64
 /** The maximum number of digits in a bigint. Parsing a longer one would block the event loop. */
 const MAX_BIGINT_DIGITS = 1024
-/**
- * Strings of at least this length use the native UTF-8 encoder. That encoder allocates memory, so it is slower for
- * short strings.
- */
-const NATIVE_TEXT_LENGTH = 128
+/** Strings of at least this length use the native UTF-8 encoder. Calling it costs more than encoding a shorter one. */
+const NATIVE_TEXT_LENGTH = 64
+/** A buffer is used for the next value too, unless it has held more than this. */
+const MAX_REUSED_BYTES = 2 * 1024 * 1024
 /** The maximum length of an array with holes. Each hole takes a byte, although it takes no memory in the array. */
 const MAX_SPARSE_LENGTH = 65_536
 
@@ -24,6 +23,8 @@ const NODE_BUFFER = Reflect.get(globalThis, 'Buffer') as
 
 const encoder = new TextEncoder()
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
+/** Undefined while it is in use, because a getter or a `toJSON()` may encode another value. */
+let spareWriter: ValueWriter | undefined
 
 /** The type tags. The first byte of an encoded value is either a type tag or an index into `CONSTANTS`. */
 const TYPES = {
@@ -79,16 +80,22 @@ const CONSTANTS: readonly unknown[] = [undefined, null, false, true]
  * const payload = encodeStructured({ at: new Date(0) })
  */
 export function encodeStructured(value: unknown): Uint8Array {
-  const writer = new ValueWriter(value)
-  write(value, writer, 0, false)
-  return writer.toBytes()
+  return encodeBriefly(value).slice()
+}
+
+/** Like {@link encodeStructured}, but the result is valid only until the next value is encoded. */
+export function encodeBriefly(value: unknown, isExact = false): Uint8Array {
+  const writer = spareWriter?.reset(value) ?? new ValueWriter(value)
+  spareWriter = undefined
+  write(value, writer, 0, isExact)
+  const bytes = writer.view()
+  if (bytes.length <= MAX_REUSED_BYTES) spareWriter = writer.reset(undefined)
+  return bytes
 }
 
 /** Like {@link encodeStructured}, but rejects errors and class instances, because their classes are not preserved. */
 export function encodeExact(value: unknown): Uint8Array {
-  const writer = new ValueWriter(value)
-  write(value, writer, 0, true)
-  return writer.toBytes()
+  return encodeBriefly(value, true).slice()
 }
 
 /**
@@ -322,9 +329,12 @@ function writeEntries(items: readonly unknown[], stride: number, into: ValueWrit
 }
 
 function writeText(text: string, into: ValueWriter): void {
-  if (hasLoneSurrogate(text)) into.bytes(encodeWtf8(text))
-  else if (text.length < NATIVE_TEXT_LENGTH) into.text(text)
-  else into.bytes(encoder.encode(text))
+  if (hasLoneSurrogate(text)) return into.bytes(encodeWtf8(text))
+  if (text.length < NATIVE_TEXT_LENGTH) return into.text(text)
+  const start = into.length
+  into.integer(text.length)
+  const isAscii = encoder.encodeInto(text, into.reserve(text.length)).read === text.length
+  if (!isAscii) into.clear(start).bytes(encoder.encode(text))
 }
 
 function readText(from: ByteReader): string {

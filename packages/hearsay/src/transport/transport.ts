@@ -39,7 +39,7 @@ import { DatagramQueues } from './datagram-queues.ts'
 import { type BoundPacket, DATAGRAM_OVERHEAD, NativeDatagrams } from './datagrams.ts'
 import { DropLog } from './drop-log.ts'
 import { ExitWatcher } from './exit-watcher.ts'
-import { CLASSES, maxMessageBytes, type Outgoing, PACKET_QUEUE, queueOf, WINDOW_BYTES } from './frames.ts'
+import { CLASSES, maxMessageBytes, type Outgoing, PACKET_QUEUE, queueOf } from './frames.ts'
 import { Keyring } from './keyring.ts'
 import { ReceiveBudget, SendBudget } from './memory-budgets.ts'
 import { MessageCounts, type MessageTotals } from './message-counts.ts'
@@ -111,15 +111,13 @@ const slab = new Slab()
 const counter = new ByteCounter()
 let scratch = new MsgpackWriter()
 /**
- * An encoding buffer that still holds a large queued message. The buffer can be reused once the message has left every
- * send queue.
+ * The encoding buffers that larger messages have taken over. Each can be reused once its message has left every send
+ * queue. Reuse matters because frequent large allocations trigger full garbage collections in V8.
  */
-let lent: { readonly writer: MsgpackWriter; readonly to: Outgoing } | undefined
-/**
- * The size of the largest message for which a buffer is reused. Reuse matters because frequent large allocations
- * trigger full garbage collections in V8.
- */
-const MAX_REUSED_BYTES = 2 * 2 ** 20
+const lent: { readonly writer: MsgpackWriter; readonly to: Outgoing }[] = []
+const MIN_LENT_BYTES = 8192
+/** The limit on the total size of those buffers. */
+const MAX_LENT_BYTES = 6 * 2 ** 20
 
 /**
  * Sends and receives a node's messages on the host's network. Messages of memberlist and Serf travel in memberlist's
@@ -391,18 +389,14 @@ export class NodeTransport {
   }
 
   #encode(message: Envelope): Outgoing {
-    if (lent?.to.queues === 0) {
-      scratch = lent.writer
-      lent = undefined
-    }
     scratch.truncate(0)
     scratch.raw(LENGTH_PLACEHOLDER)
     writeMessage(scratch, message.protocol, message.message, this.#addresses)
     const size = scratch.length - LENGTH_PLACEHOLDER.length
     const encoded = scratch.view(LENGTH_PLACEHOLDER.length - varintLength(size))
     writeVarint(size, encoded, 0)
-    // a large message takes over the scratch buffer, which saves a copy and keeps that buffer small
-    const isLarge = size > WINDOW_BYTES
+    // a large message takes over the scratch buffer, which saves a copy
+    const isLarge = size > MIN_LENT_BYTES
     const bytes = isLarge ? encoded : slab.copy(encoded)
     const outgoing = (this.#lastEncoded = { message, queue: queueOf(message), size, bytes, queues: 0 })
     if (isLarge) this.#lendScratch(outgoing)
@@ -411,10 +405,13 @@ export class NodeTransport {
 
   #lendScratch(to: Outgoing): void {
     const writer = scratch
-    scratch = new MsgpackWriter()
+    const free = lent.findIndex((loan) => loan.to.queues === 0)
+    scratch = (free < 0 ? undefined : lent.splice(free, 1)[0]?.writer) ?? new MsgpackWriter()
     this.#context.host.afterCallback(() => {
       this.#lastEncoded = undefined // the cache must neither keep the buffer alive, nor send it after its reuse
-      if (to.size <= MAX_REUSED_BYTES) lent = { writer, to }
+      const loans = [...lent, { writer, to }]
+      if (loans.reduce((sum, loan) => sum + loan.to.bytes.buffer.byteLength, 0) <= MAX_LENT_BYTES)
+        lent.push({ writer, to })
     })
   }
 

@@ -4,15 +4,15 @@ import { packTraceContext, type TraceContext } from '../../core/trace-context.ts
 import { DEFAULT_TIMEOUT_MS, emptyRing, NOT_JOINED, REQUESTS } from '../ring/index.ts'
 import type { RequestOptions } from '../rpc/index.ts'
 import { isAnnounced } from './announced-writes.ts'
-import type { Attempt, Connections, Ticket } from './connections.ts'
+import type { Attempt, Connections, Ticket, Timer } from './connections.ts'
 import type { Holder } from './holder.ts'
 import type { MapService } from './map-service.ts'
 import type { Reply } from './protocol/requests.ts'
+import { Rope } from './protocol/rope.ts'
 import { MAX_COPIED_BYTES, RESULT_MS } from './protocol/shard-copy.ts'
 import { shardOf } from './protocol/shards.ts'
 import {
   type Batch,
-  encodeBatch,
   isLazy,
   isPeek,
   isRead,
@@ -22,6 +22,7 @@ import {
   RETRY,
   readOutcomes,
   STATUSES,
+  writeBatch,
 } from './wire.ts'
 
 /**
@@ -48,6 +49,7 @@ const MAX_QUEUED = { perKey: 50_000, total: 250_000 } as const
  */
 const LOCAL_PER_TURN = 256
 const SLAB = new Slab()
+const NONE: readonly never[] = []
 
 /** How an operation waits. */
 export interface CallOptions extends RequestOptions {
@@ -73,7 +75,7 @@ class Call {
   /** The key's queue, if this call had to wait for an earlier call. The call stays in the queue until it ends. */
   queue: Set<Call> | undefined
   request: Request | undefined
-  timer: Ticket = 0
+  timer: Timer | undefined
   onAbort: (() => void) | undefined
   hasEnded = false
 
@@ -109,11 +111,11 @@ class Request implements Batch {
   calls = 0
   queue: Set<Call> | undefined
   /** The attempts in flight, one per member. Only a read is sent to several members at once. */
-  attempts: (Attempt & { readonly member: string; ticket: Ticket })[] = []
+  attempts: readonly (Attempt & { readonly member: string; ticket: Ticket })[] = NONE
   /** The members that have declined or failed to serve the request since the last backoff. */
-  refusals: string[] = []
+  refusals: readonly string[] = NONE
   backoffMs: number = BACKOFF_MS.min
-  timer: Ticket = 0
+  timer: Timer | undefined
   hasEnded = false
 
   constructor(groups: readonly (readonly Call[])[], queue: Set<Call> | undefined) {
@@ -250,7 +252,7 @@ export class MapClient {
     for (const { name } of isAtOwner ? [] : (shards.view?.holdersOf(shard) ?? []))
       if (name === self) this.#service.announce(key, batch, self)
       else if (name !== request?.attempts[0]?.member)
-        this.#connections.notify(name, this.#service.name, key, encodeBatch(batch))
+        this.#connections.notify(name, this.#service.name, key, writeBatch(new Rope(), batch).toPieces())
   }
 
   /**
@@ -284,7 +286,7 @@ export class MapClient {
       }
     } else if (isRead(operation)) waitMs = Math.min(waitMs, this.#hurry(call))
     if (call.hasEnded) return
-    call.timer = this.#connections.setTimer(waitMs, () => this.#review(call, this.#holder.context.host.now()))
+    call.timer = this.#connections.setTimer(waitMs, () => this.#review(call, this.#holder.context.host.now()), now)
   }
 
   /** Sends a read to another holder if the holders asked so far are slow. Returns the delay until the next check. */
@@ -292,7 +294,7 @@ export class MapClient {
     if (request === undefined) return SLOW_MS
     const leftMs = (): number =>
       request.attempts.reduce((max, { member }) => Math.max(max, SLOW_MS - this.#connections.silentMs(member)), 0)
-    if (!request.hasEnded && request.timer === 0 && leftMs() === 0) this.#dispatch(request)
+    if (!request.hasEnded && request.timer === undefined && leftMs() === 0) this.#dispatch(request)
     return leftMs() || SLOW_MS
   }
 
@@ -333,11 +335,17 @@ export class MapClient {
       return void (request.attempts.every(({ member: one }) => this.#isSlow(one)) && this.#backOff(request))
     const attempt = { member, ticket: 0, onReply: (reply: Reply) => this.#onReply(request, attempt, reply) }
     const { key, first, operations } = request
-    request.attempts.push(attempt)
+    request.attempts = request.attempts.length === 0 ? [attempt] : [...request.attempts, attempt]
     if (member === ownership.self.name) return this.#serveLocally(request, attempt)
     const trace = packTraceContext(first.trace) ?? ''
     const needsMerge = this.#holder.shards.hasRunWithout(member)
-    const message = { map: this.#service.name, key, trace, needsMerge, batch: encodeBatch(request) }
+    const message = {
+      map: this.#service.name,
+      key,
+      trace,
+      needsMerge,
+      batch: writeBatch(new Rope(), request).toPieces(),
+    }
     attempt.ticket = this.#connections.send(
       member,
       message,
@@ -392,7 +400,9 @@ export class MapClient {
 
   #onReply(request: Request, attempt: Request['attempts'][number], reply: Reply): void {
     if (request.hasEnded) return
-    request.attempts = request.attempts.filter((other) => other !== attempt)
+    const { attempts } = request
+    request.attempts =
+      attempts.length === 1 && attempts[0] === attempt ? NONE : attempts.filter((one) => one !== attempt)
     if (reply.status === STATUSES.superseded && request.sequence > 0) {
       request.slot = randomUint48(() => this.#holder.context.host.random()) // a faulty member has used the old one
       request.sequence = 1
@@ -400,8 +410,8 @@ export class MapClient {
     }
     if (reply.status !== STATUSES.served && reply.status !== STATUSES.failed) {
       request.isRetry ||= reply.status === STATUSES.interrupted && request.sequence > 0
-      request.refusals.push(attempt.member)
-      return void (request.timer === 0 && this.#dispatch(request))
+      request.refusals = [...request.refusals, attempt.member]
+      return void (request.timer === undefined && this.#dispatch(request))
     }
     let outcomes: (Uint8Array | Error)[]
     try {
@@ -425,8 +435,8 @@ export class MapClient {
   #retry(request: Request): void {
     this.#connections.clearTimer(request.timer)
     this.#backingOff.delete(request)
-    request.timer = 0
-    request.refusals = []
+    request.timer = undefined
+    request.refusals = NONE
     this.#dispatch(request)
   }
 
@@ -490,7 +500,7 @@ export class MapClient {
     const { key, slot, sequence, queue, groups } = request
     request.hasEnded = true
     this.#requests.delete(request)
-    if (request.timer !== 0) this.#backingOff.delete(request)
+    if (request.timer !== undefined) this.#backingOff.delete(request)
     this.#connections.clearTimer(request.timer)
     for (const { member, ticket } of request.attempts) this.#connections.cancel(member, ticket)
     if (sequence > 0) this.#freeIds.push({ slot, sequence })

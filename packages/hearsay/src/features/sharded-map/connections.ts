@@ -10,6 +10,7 @@ import {
   MAX_ITEMS,
   type Reply,
 } from './protocol/requests.ts'
+import { lengthOf, type Pieces } from './protocol/rope.ts'
 import { INTERRUPTED, RETRY } from './wire.ts'
 
 /** The approximate memory of a request or a reply, apart from its payload. */
@@ -33,8 +34,23 @@ export interface Attempt {
   onReply(reply: Reply): void
 }
 
-/** Identifies an {@link Attempt} or a timer, so that it can be canceled. */
+/** Identifies an {@link Attempt}, so that it can be canceled. */
 export type Ticket = number
+
+/** A timer has no `action` once it has fired or has been cleared. */
+export interface Timer {
+  action: (() => void) | undefined
+  readonly group: TimerGroup
+}
+
+/** The timers that are due in the same millisecond, and so share one timer of the node. */
+interface TimerGroup {
+  readonly key: number
+  readonly id: TimerId
+  readonly dueAt: number
+  readonly timers: Timer[]
+  waiting: number
+}
 
 interface Outgoing extends MapMessage {
   readonly requests: MapMessage['requests'][number][]
@@ -75,7 +91,7 @@ export class Connections {
   readonly #serve: Serve
   readonly #byName = new Map<string, Connection>()
   readonly #byPeer = new Map<PeerId, Connection>()
-  readonly #timers = new Map<Ticket, { readonly id: TimerId; readonly action: () => void }>()
+  readonly #timers = new Map<number, TimerGroup>()
   #due: Connection[] = []
   #isFlushDue = false
   #lastId = 0
@@ -91,9 +107,13 @@ export class Connections {
     mounted.on('connection-lost', ({ peer }) => this.#onLost(peer, false))
     mounted.on('member-gone', ({ member }) => this.#onLost(member.peer, true))
     mounted.on('timeout', ({ key }) => {
-      const timer = this.#timers.get(key)
+      const group = this.#timers.get(key)
       this.#timers.delete(key)
-      timer?.action()
+      for (const timer of group?.timers ?? []) {
+        const { action } = timer
+        timer.action = undefined
+        action?.()
+      }
     })
     context.hook('closing', this.#flush)
   }
@@ -112,7 +132,7 @@ export class Connections {
     if (connection === undefined || connection.queuedBytes > MAX_QUEUED_BYTES.send) return 0
     const id = ++this.#lastId
     connection.attempts.set(id, attempt)
-    this.#messageFor(connection, key.length + batch.length).requests.push({ id, map, key, trace, needsMerge, batch })
+    this.#messageFor(connection, key.length + lengthOf(batch)).requests.push({ id, map, key, trace, needsMerge, batch })
     if (isPrompt) {
       connection.promptId = id
       connection.silentSince = Math.min(connection.silentSince, this.#context.host.now())
@@ -121,11 +141,11 @@ export class Connections {
   }
 
   /** Sends a request that gets no reply. */
-  notify(member: string, map: string, key: string, batch: Uint8Array): void {
+  notify(member: string, map: string, key: string, batch: Pieces): void {
     const connection = this.#byName.get(member) ?? this.#open(this.#mounted.peers.peerOf(member))
     if (connection === undefined || connection.queuedBytes > MAX_QUEUED_BYTES.send) return
     const request = { id: 0, map, key, trace: '', needsMerge: false, batch }
-    this.#messageFor(connection, key.length + batch.length).requests.push(request)
+    this.#messageFor(connection, key.length + lengthOf(batch)).requests.push(request)
   }
 
   /** Ignores the reply to a request. The request may still run. */
@@ -143,17 +163,26 @@ export class Connections {
    * Like `host.schedule()`, but cheaper. After a pause of the process, the timer fires only once the messages that
    * arrived during the pause have been read.
    */
-  setTimer(delayMs: number, action: () => void): Ticket {
-    const ticket = (this.#lastTimer = (this.#lastTimer % 0x3fff_ffff) + 1)
-    this.#timers.set(ticket, { id: this.#mounted.layer.setTimer(Math.max(0, Math.ceil(delayMs)), ticket), action })
-    return ticket
+  setTimer(delayMs: number, action: () => void, now: number = this.#context.host.now()): Timer {
+    const wholeMs = Math.max(0, Math.ceil(delayMs))
+    const dueAt = now + wholeMs
+    let group = this.#timers.get(this.#lastTimer)
+    if (group === undefined || Math.abs(group.dueAt - dueAt) >= 1) {
+      const key = (this.#lastTimer = (this.#lastTimer % 0x3fff_ffff) + 1)
+      group = { key, id: this.#mounted.layer.setTimer(wholeMs, key), dueAt, timers: [], waiting: 0 }
+      this.#timers.set(key, group)
+    }
+    const timer = { action, group }
+    group.timers.push(timer)
+    group.waiting++
+    return timer
   }
 
-  clearTimer(ticket: Ticket): void {
-    const timer = this.#timers.get(ticket)
-    if (timer === undefined) return
-    this.#timers.delete(ticket)
-    this.#mounted.layer.clearTimer(timer.id)
+  clearTimer(timer: Timer | undefined): void {
+    if (timer?.action === undefined) return
+    const { group } = timer
+    timer.action = undefined
+    if (--group.waiting === 0 && this.#timers.delete(group.key)) this.#mounted.layer.clearTimer(group.id)
   }
 
   /**
@@ -215,12 +244,13 @@ export class Connections {
 
   /**
    * Returns the outgoing message to which the next request or reply is added. Starts a new message if the last is full.
+   * A large value starts one too, so that its receiver can keep it without a copy.
    */
   #messageFor(connection: Connection, payloadBytes: number): Outgoing {
     const { outbox } = connection
     let message = outbox[outbox.length - 1]
     if (message === undefined) this.#due.push(connection)
-    if (message === undefined || message.bytes >= MESSAGE_BYTES)
+    if (message === undefined || message.bytes >= MESSAGE_BYTES || payloadBytes >= MESSAGE_BYTES / 2)
       outbox.push((message = { tag: MAP_TAGS.exchange, requests: [], replies: [], bytes: 0 }))
     message.bytes += ITEM_BYTES + payloadBytes
     connection.queuedBytes += ITEM_BYTES + payloadBytes

@@ -19,6 +19,7 @@ import { MapService, mergeSessions } from './map-service.ts'
 import { REPLICATION_EVENTS, REPLICATION_PROTOCOL } from './protocol/protocol.ts'
 import { ReplicationLayer } from './protocol/replication-layer.ts'
 import type { Reply } from './protocol/requests.ts'
+import { join } from './protocol/rope.ts'
 import { shardOf } from './protocol/shards.ts'
 import { serveRestore } from './restore-service.ts'
 import { RESTORE_METHOD, readRestore } from './restore-wire.ts'
@@ -88,7 +89,7 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
       const serve: Serve = ({ map, key, trace, needsMerge, batch: bytes }, from, later) => {
         let batch: Batch
         try {
-          batch = readBatch(new ByteReader(bytes))
+          batch = readBatch(new ByteReader(join(bytes)))
         } catch (error) {
           if (!(error instanceof DecodeError)) throw error
           context.countDrop('ERR_OUT_OF_RANGE')

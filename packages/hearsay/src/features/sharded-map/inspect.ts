@@ -25,7 +25,7 @@ import {
   CODEC_METHOD,
   CODECS,
   CONVERSIONS,
-  encodeBatch,
+  writeBatch,
   isRead,
   isYes,
   KEY_METHOD,
@@ -263,7 +263,7 @@ class KeyOwner {
       const batch = { slot, sequence, operations: [operation], isRetry }
       const writer = writerFor(this.#route.map)
       writer.text(this.#key)
-      const reply = await this.#call(KEY_METHOD, encodeBatch(batch, writer))?.catch(emptyUnlessFinal)
+      const reply = await this.#call(KEY_METHOD, writeBatch(writer, batch).toBytes())?.catch(emptyUnlessFinal)
       const status = reply?.[0]
       const isFinal = status === STATUSES.served || status === STATUSES.failed
       const [outcome] = isFinal && reply ? readOutcomes({ status, body: reply.subarray(1) }, batch) : []

@@ -385,7 +385,7 @@ export class MapService {
       const isUsed = operation.isUsed === true || current?.use === USES.used
       const use = !isEvictable(type) ? USES.kept : isUsed ? USES.used : USES.unused
       const value = type === OPERATIONS.save ? this.#marked(operation, stored, dot) : (argument as Uint8Array)
-      return { response: YES, entry: new Entry(dot, value, now + ttlMs, use, now) }
+      return { response: YES, entry: new Entry(dot, value, now + ttlMs, use, now, value === argument) }
     }
     if (type === OPERATIONS.increment) {
       const { value = 0, expiresAt = now + ttlMs } = this.#countOf(current, now) ?? {}

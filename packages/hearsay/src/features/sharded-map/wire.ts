@@ -174,15 +174,13 @@ export function isLazy({ type, condition }: Operation): boolean {
 }
 
 /** Encodes a request. */
-export function encodeBatch(
-  { slot, sequence, operations, isRetry }: Batch,
-  writer: ByteWriter = writerFor(),
-): Uint8Array {
+export function writeBatch<Writer extends ByteWriter>(writer: Writer, batch: Batch): Writer {
+  const { slot, sequence, operations, isRetry } = batch
   writer.integer(sequence)
   if (sequence === 0) writer.integer(operations[0]?.type ?? 0)
   else for (const number of [slot, Number(isRetry), operations.length]) writer.integer(number)
   if (sequence > 0) for (const operation of operations) writeOperation(writer, operation)
-  return writer.toBytes()
+  return writer
 }
 
 /** @throws {DecodeError} */

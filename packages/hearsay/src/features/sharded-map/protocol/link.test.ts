@@ -4,13 +4,15 @@ import type { PeerId } from '../../../core/env.ts'
 import type { BatchHeader } from './protocol.ts'
 import { Link, type LinkOwner } from './link.ts'
 import { type LinkRecord, readRecords } from './records.ts'
+import { join } from './rope.ts'
 
 function end(id: number) {
   const sent: [BatchHeader, Uint8Array][] = []
   const owner: LinkOwner = {
     elapsed: () => 0,
     wake() {},
-    send: (_to, header, records) => sent.push([header, records]),
+    isBusy: () => true,
+    send: (_to, header, records) => sent.push([header, join(records)]),
     wakeLater: () => true,
     isFinal: () => true,
   }
@@ -46,6 +48,20 @@ it('delivers each record once and in order, and confirms it only then, whichever
     expect([received, confirmed, a.link.isActive]).toEqual([records, 10, false])
   })
   fc.assert(property, { numRuns: 50 })
+})
+
+it('lets a batch grow while the one before it is on its way, but sends a single one at once', () => {
+  const { link, sent } = end(1)
+  link.remoteId = 2
+  for (let shard = 0; shard < 5; shard++) {
+    link.send({ type: 'drop', shard })
+    link.flush()
+  }
+  const sizes = () => sent.map(([, bytes]) => readRecords(bytes, { now: 0, maxVersion: 0, maxView: 0 }).length)
+  expect(sizes().filter(Boolean)).toEqual([1])
+  link.onHeader({ from: 2, to: 1, kind: 0, sequence: 0, received: 1, stored: 0, committed: 0 })
+  link.flush()
+  expect(sizes().filter(Boolean)).toEqual([1, 4])
 })
 
 it('probes a member that has never answered less often than one that has stopped answering', () => {

@@ -1,11 +1,12 @@
-import { ByteWriter, Fifo, Slab } from 'hearsay-common'
+import { Fifo } from 'hearsay-common'
 import type { PeerId } from '../../../core/env.ts'
 import { BATCH_KINDS, type BatchHeader } from './protocol.ts'
 import { type LinkRecord, type Offer, type Phase, type Proposal, writeRecord } from './records.ts'
+import { type Pieces, Rope } from './rope.ts'
 import { TUNING } from './work.ts'
 
-const SLAB = new Slab()
 const NO_RECORDS = new Uint8Array(0)
+const MAX_GROWING_BYTES = 32 * 1024
 /**
  * The ticks between two probes of a stalled link. A member that has never answered usually has not opened its end yet,
  * and sends a probe of its own when it does.
@@ -43,6 +44,8 @@ export interface SentWrite {
 /** The services that a {@link Link} needs from its map. */
 export interface LinkOwner {
   elapsed(): number
+  /** Returns whether so many writes are under way that fewer messages matter more than the delay of one. */
+  isBusy(): boolean
   /** Asks for a call of {@link Link.flush}. */
   wake(): void
   /**
@@ -50,14 +53,14 @@ export interface LinkOwner {
    * instead of at the next tick.
    */
   wakeLater(): boolean
-  send(to: PeerId, header: BatchHeader, records: Uint8Array): void
+  send(to: PeerId, header: BatchHeader, records: Pieces): void
   /** Returns whether a write has ended, so that the backups can be told to stop holding back reads because of it. */
   isFinal(write: SentWrite): boolean
 }
 
 interface Batch {
   readonly sequence: number
-  readonly records: ByteWriter
+  readonly records: Rope
   readonly writes: SentWrite[]
   /** The writes that wait only until the member has received them. */
   receipts?: SentWrite[]
@@ -149,7 +152,7 @@ export class Link {
     if (this.isClosed) return
     if (this.#open === undefined || this.#open.records.length >= TUNING.batchBytes) {
       const isLazy = this.#open === undefined
-      this.#open = { sequence: ++this.sequence, records: new ByteWriter(SLAB), writes: [], copyBytes: 0, isLazy }
+      this.#open = { sequence: ++this.sequence, records: new Rope(), writes: [], copyBytes: 0, isLazy }
       this.#unacknowledged.push(this.#open)
     }
     const { sequence, records, writes } = this.#open
@@ -164,6 +167,7 @@ export class Link {
       for (const batches of [this.#unstored, this.#uncommitted]) batches.push({ sequence, writes })
     this.#open.isLazy &&= write?.mode === 'lazy' && this.#owner.wakeLater()
     if (!this.#open.isLazy) this.#owner.wake()
+    if (records.length - length >= MAX_GROWING_BYTES) this.#open = undefined // the member can then keep it without a copy
   }
 
   /** Like {@link send}, but the write counts as stored once the member has it in memory. */
@@ -241,12 +245,12 @@ export class Link {
     const sent = this.#sent
     while (this.remoteId !== 0 && sent.batches < this.#unacknowledged.length && sent.bytes < TUNING.windowBytes) {
       const batch = this.#unacknowledged[sent.batches] as Batch
-      if (batch === this.#open && batch.isLazy && this.#due === undefined) break
+      if (batch === this.#open && this.#due === undefined && (batch.isLazy || this.#mayGrow(batch))) break
       sent.batches++
       sent.bytes += batch.records.length
       if (batch === this.#open) this.#open = undefined
       if (this.#due === BATCH_KINDS.plain) this.#due = undefined
-      this.#transmit(batch.isLazy ? BATCH_KINDS.lazy : BATCH_KINDS.plain, batch.sequence, batch.records.toBytes())
+      this.#transmit(batch.isLazy ? BATCH_KINDS.lazy : BATCH_KINDS.plain, batch.sequence, batch.records.toPieces())
     }
     if (this.#due !== undefined)
       this.#transmit(this.#due, this.#due === BATCH_KINDS.probe ? this.acknowledged + sent.batches : 0, NO_RECORDS)
@@ -261,7 +265,13 @@ export class Link {
     this.#uncommitted.clear()
   }
 
-  #transmit(kind: number, sequence: number, records: Uint8Array): void {
+  /** Returns whether the open batch should wait for the acknowledgment of the one before it, as in Nagle's algorithm. */
+  #mayGrow({ records }: Batch): boolean {
+    const before = this.#unacknowledged[this.#sent.batches - 1]
+    return before?.isLazy === false && records.length < MAX_GROWING_BYTES && this.#owner.isBusy()
+  }
+
+  #transmit(kind: number, sequence: number, records: Pieces): void {
     const { id: from, remoteId: to, received } = this
     this.#advanceFinal()
     this.#isAckOwed = false

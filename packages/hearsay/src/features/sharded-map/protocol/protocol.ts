@@ -1,5 +1,6 @@
-import { BYTES, FLAG, record, repeatedText, UINT } from '../../../core/fields.ts'
+import { FLAG, record, repeatedText, UINT } from '../../../core/fields.ts'
 import type { Protocol } from '../../../core/protocol.ts'
+import { PIECES, type Pieces } from './rope.ts'
 
 /** The tags of the replication messages. */
 export const REPLICATION_TAGS = { batch: 0 } as const
@@ -42,7 +43,7 @@ export interface ReplicationBatch {
   readonly hasDiskFailed: boolean
   /** For how long deletions must leave tombstones. */
   readonly tombstoneMinutes: number
-  readonly records: Uint8Array
+  readonly records: Pieces
 }
 
 /** The types of the replication layer's events. */
@@ -108,7 +109,7 @@ export const REPLICATION_PROTOCOL: Protocol<ReplicationBatch, ReplicationEvent> 
       fullPools: UINT,
       hasDiskFailed: FLAG,
       tombstoneMinutes: UINT,
-      records: BYTES,
+      records: PIECES,
     }),
   },
   maxMessageBytes: 16 * 1024 * 1024,

@@ -24,6 +24,7 @@ import { Recovery } from './recovery.ts'
 import type { PlainEvent, ReplicaContext, ReplicationOwner } from './replica-context.ts'
 import { ReplicaStatus } from './replica-status.ts'
 import type { ReplicatedShards } from './replicated-shards.ts'
+import { join, type Pieces } from './rope.ts'
 import { type Change, type Entry, isNewer, MAX_TIME_US, type ShardCopy, type Stamp } from './shard-copy.ts'
 import { type OnCommit, type Shard, ShardTable } from './shard-table.ts'
 import { removeExpired } from './sweep.ts'
@@ -39,7 +40,10 @@ const TIMERS = { tick: 0, step: 1, sweep: 2, reads: 3, shrink: 4 } as const
  * backup has them within 100 ms.
  */
 const TICK_MS = 80
-const SWEEP_MS = 1000
+/** The bounds of the time between two sweeps. A pause of the process delays timers, but not the expiry of keys. */
+const SWEEP_MS = { min: 1000, max: 60_000 } as const
+/** With this many pending writes, a small batch grows for as long as the one before it is on its way. */
+const BUSY_WRITES = 8
 /** While a map is not nearly full, a read is reported to the key's other holders within this time. */
 const READS_MS = 5000
 /**
@@ -90,6 +94,8 @@ export class Replication implements ReplicatedShards, ReplicaContext {
    */
   #clockOffsetUs: number
   #sweep: Work | undefined
+  /** When the timer of the next sweep is due. */
+  #sweepAt = 0
   #placement: Placement | undefined
   #resets: number
   /** The memory that was left after the last shedding. It is high if the entries cannot be evicted. */
@@ -131,7 +137,7 @@ export class Replication implements ReplicatedShards, ReplicaContext {
       load: () => this.#load(),
       onSettled: () => this.#onSettled(),
     })
-    this.local = new ShardTable(elapsed, () => this.#setTimer(TIMERS.sweep, SWEEP_MS))
+    this.local = new ShardTable(elapsed, () => this.#scheduleSweep())
     this.primary = new Primary(this.local, {
       name: ownership.self.name,
       isOrdered: () => this.isOrdered,
@@ -163,6 +169,7 @@ export class Replication implements ReplicatedShards, ReplicaContext {
     this.#linkOwner = {
       elapsed,
       wake: () => this.wake(),
+      isBusy: () => this.primary.pending.writes >= BUSY_WRITES && this.change.phase === 'settled',
       wakeLater: () => {
         this.#setTimer(TIMERS.tick, TICK_MS)
         return this.change.phase === 'settled'
@@ -408,6 +415,7 @@ export class Replication implements ReplicatedShards, ReplicaContext {
     if (placement !== this.#placement) this.primary.onPlacement(placement)
     else if (!isSuperseded && digest === this.change.digest && members.length === this.links.size) return
     this.#placement = placement
+    if (this.#timers.has(TIMERS.sweep)) this.local.expireAt(0) // this node may now own keys that are about to expire
     const instances = new Set(members.map(({ instance }) => instance))
     for (const link of this.links.values()) {
       const { name, instance } = link
@@ -513,8 +521,8 @@ export class Replication implements ReplicatedShards, ReplicaContext {
     const isNext = link.isNext(header)
     let records: LinkRecord[]
     try {
-      const clock = { now, maxVersion: MAX_TIME_US + this.time, maxView: this.change.number }
-      records = isNext ? readRecords(bytes, clock) : []
+      const clock = { now, maxVersion: MAX_TIME_US + this.time, maxView: this.change.number, ownsInput: true }
+      records = isNext ? readRecords(join(bytes), clock) : []
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error
       return this.emit('rejected')
@@ -720,7 +728,7 @@ export class Replication implements ReplicatedShards, ReplicaContext {
     return link
   }
 
-  #send(to: PeerId, header: BatchHeader, records: Uint8Array): void {
+  #send(to: PeerId, header: BatchHeader, records: Pieces): void {
     const { ring } = this.ownership
     const tombstoneMinutes = this.tombstones.minutesLeft
     const { time, hasDiskFailed } = this
@@ -750,11 +758,21 @@ export class Replication implements ReplicatedShards, ReplicaContext {
   }
 
   #advanceSweep(): void {
-    this.#timers.set(TIMERS.sweep, 0) // so that the sweep's own writes do not postpone its next step
     const isRunning = advance((this.#sweep ??= removeExpired(this, this.tombstones)), () => true)
-    this.#timers.delete(TIMERS.sweep)
-    if (!isRunning) this.#sweep = undefined
-    if (isRunning || this.local.mayExpire) this.#setTimer(TIMERS.sweep, isRunning ? 0 : SWEEP_MS)
+    if (isRunning) return this.#setTimer(TIMERS.sweep, 0)
+    this.#sweep = undefined
+    this.#scheduleSweep()
+  }
+
+  #scheduleSweep(): void {
+    const { nextExpiry } = this.local
+    if (this.#sweep !== undefined || nextExpiry === Number.POSITIVE_INFINITY) return
+    const now = this.owner.elapsed()
+    const delayMs = Math.min(Math.max(SWEEP_MS.min, Math.ceil(nextExpiry - now)), SWEEP_MS.max)
+    if (this.#timers.has(TIMERS.sweep) && this.#sweepAt <= now + delayMs) return
+    this.#sweepAt = now + delayMs
+    this.#clearTimer(TIMERS.sweep)
+    this.#setTimer(TIMERS.sweep, delayMs)
   }
 
   adoptTime(time: number): void {

@@ -1,9 +1,10 @@
 import type { Env, PeerId, TimerId } from '../../../core/env.ts'
 import type { RuntimeEvent } from '../../../core/event.ts'
-import { BYTES, FLAG, list, record, repeatedText, TEXT, UINT } from '../../../core/fields.ts'
+import { BYTES, type Field, FLAG, list, record, repeatedText, TEXT, UINT } from '../../../core/fields.ts'
 import type { Layer } from '../../../core/layer.ts'
 import type { Protocol } from '../../../core/protocol.ts'
 import { PACKED_TRACE_CONTEXT } from '../../../core/trace-context.ts'
+import { PIECES, type Pieces } from './rope.ts'
 
 /** The most requests, and the most replies, in one message. */
 export const MAX_ITEMS = 256
@@ -19,7 +20,7 @@ export interface KeyRequest {
   readonly trace: string
   /** Whether the receiver must refuse the request until its copy has the writes that the sender has seen. */
   readonly needsMerge: boolean
-  readonly batch: Uint8Array
+  readonly batch: Pieces
 }
 
 /**
@@ -44,6 +45,39 @@ export type MapEvent =
   | { readonly type: 'unsent'; readonly to: PeerId }
   | { readonly type: 'timeout'; readonly key: number }
 
+const MAP_NAME = repeatedText()
+// These two are spelled out, because `record()` looks each field up by its name, which is several times slower.
+const REQUEST: Field<KeyRequest> = {
+  write(sink, { id, map, key, trace, needsMerge, batch }, addresses) {
+    UINT.write(sink, id, addresses)
+    MAP_NAME.write(sink, map, addresses)
+    TEXT.write(sink, key, addresses)
+    PACKED_TRACE_CONTEXT.write(sink, trace, addresses)
+    FLAG.write(sink, needsMerge, addresses)
+    PIECES.write(sink, batch, addresses)
+  },
+  read: (reader, addresses) => ({
+    id: UINT.read(reader, addresses),
+    map: MAP_NAME.read(reader, addresses),
+    key: TEXT.read(reader, addresses),
+    trace: PACKED_TRACE_CONTEXT.read(reader, addresses),
+    needsMerge: FLAG.read(reader, addresses),
+    batch: PIECES.read(reader, addresses),
+  }),
+}
+const REPLY: Field<MapMessage['replies'][number]> = {
+  write(sink, { id, status, body }, addresses) {
+    UINT.write(sink, id, addresses)
+    UINT.write(sink, status, addresses)
+    BYTES.write(sink, body, addresses)
+  },
+  read: (reader, addresses) => ({
+    id: UINT.read(reader, addresses),
+    status: UINT.read(reader, addresses),
+    body: BYTES.read(reader, addresses),
+  }),
+}
+
 /** The requests of all sharded maps. */
 export const MAP_PROTOCOL: Protocol<MapMessage, MapEvent> = {
   name: 'map',
@@ -53,20 +87,7 @@ export const MAP_PROTOCOL: Protocol<MapMessage, MapEvent> = {
   version: 1,
   tags: MAP_TAGS,
   codecs: {
-    [MAP_TAGS.exchange]: record({
-      requests: list(
-        record({
-          id: UINT,
-          map: repeatedText(),
-          key: TEXT,
-          trace: PACKED_TRACE_CONTEXT,
-          needsMerge: FLAG,
-          batch: BYTES,
-        }),
-        MAX_ITEMS,
-      ),
-      replies: list(record({ id: UINT, status: UINT, body: BYTES }), MAX_ITEMS),
-    }),
+    [MAP_TAGS.exchange]: record({ requests: list(REQUEST, MAX_ITEMS), replies: list(REPLY, MAX_ITEMS) }),
   },
   maxMessageBytes: 4 * 1024 * 1024,
 }

@@ -1,4 +1,4 @@
-import type { ByteReader, ByteWriter } from 'hearsay-common'
+import { type ByteReader, type ByteWriter, decodeLatin1, writeLatin1 } from 'hearsay-common'
 
 /** The largest value that a copy holds, in bytes. */
 export const MAX_COPIED_BYTES: number = 1024 * 1024
@@ -30,6 +30,8 @@ const RECENT_WRITERS = 8
 const MAX_GAPS = 8
 /** Values up to this size are kept as strings, which need a third of the memory of a small `Uint8Array`. */
 const MAX_PACKED_BYTES = 2048
+/** A value keeps its message's buffer alive only if it fills this much of it. */
+const MIN_KEPT_SHARE = 15 / 16
 const MAX_TTL_MS = 1e15
 const NO_GAPS: readonly number[] = []
 /** The most entries, writers and results that are accepted in a copy or a change from another member. */
@@ -52,6 +54,8 @@ export interface Clock {
   readonly now: number
   readonly maxVersion: number
   readonly maxView: number
+  /** Whether the input never changes, so that an entry may keep a view of it. */
+  readonly ownsInput?: boolean
 }
 
 /** Identifies one change: the owner's writer id, and a version that is higher than all that the owner has seen. */
@@ -88,23 +92,27 @@ export class Entry implements Dot {
   usedAt: number
   readonly #value: string | Uint8Array | undefined | null
 
-  /** @param value - Undefined for a tombstone, and null for a final one. It is copied. */
+  /**
+   * @param value - Undefined for a tombstone, and null for a final one.
+   * @param isStable - Whether `value` never changes. It is then not copied, unless it is a small part of its buffer.
+   */
   constructor(
     { writer, version }: Dot,
     value: Uint8Array | undefined | null,
     expiresAt: number,
     use: number = USES.kept,
     usedAt = 0,
+    isStable = false,
   ) {
     this.use = use
     this.usedAt = usedAt
     this.writer = writer
     this.version = version
     this.expiresAt = expiresAt
-    this.#value =
-      value === undefined || value === null || value.length > MAX_PACKED_BYTES
-        ? value && new Uint8Array(value)
-        : (Reflect.apply(String.fromCharCode, undefined, value) as string)
+    if (value === undefined || value === null) this.#value = value
+    else if (value.length <= MAX_PACKED_BYTES) this.#value = decodeLatin1(value)
+    else
+      this.#value = isStable && value.length > MIN_KEPT_SHARE * value.buffer.byteLength ? value : new Uint8Array(value)
   }
 
   get isTombstone(): boolean {
@@ -136,7 +144,7 @@ export class Entry implements Dot {
     const packed = this.#value
     if (typeof packed !== 'string') return packed ?? undefined
     const bytes = new Uint8Array(packed.length)
-    for (let i = 0; i < bytes.length; i++) bytes[i] = packed.charCodeAt(i)
+    writeLatin1(packed, bytes, 0)
     return bytes
   }
 
@@ -267,11 +275,11 @@ export class ShardCopy implements Stamp {
     for (const [key, entry] of change.entries) {
       const old = this.get(key)
       if (old !== undefined && old.writer !== change.writer) (replaced ??= new Map()).set(old.writer, old)
-      this.#set(key, entry)
+      this.#set(key, entry, old)
     }
     this.view = change.view
     this.#firstVersion ||= change.version
-    if (change.result !== undefined) (this.results ??= []).push(change.result)
+    if (change.result !== undefined && this.results?.push(change.result) === undefined) this.results = [change.result]
     if (replaced === undefined && this.#vector.length > 0 && this.writer === change.writer)
       this.#vector[this.#vector.length - 1] = change.version
     else if (change.version > 0) this.#record([...(replaced?.values() ?? []), change]) // an older copy may still have those
@@ -366,7 +374,8 @@ export class ShardCopy implements Stamp {
     }
     for (let left = from.integer('the number of entries', 0, MAX_RECEIVED.entries); left > 0; left--) {
       const dot = readDot(from, clock)
-      copy.#set(...readEntry(from, dot, clock.now))
+      const [key, entry] = readEntry(from, dot, clock)
+      copy.#set(key, entry, copy.get(key))
     }
     for (let left = from.integer('the number of results', 0, MAX_RECEIVED.results); left > 0; left--)
       (copy.results ??= []).push(readResult(from))
@@ -384,8 +393,8 @@ export class ShardCopy implements Stamp {
     return entry.version >= this.#firstVersion && entry.version <= this.#forgottenVersion
   }
 
-  #set(key: string, entry: Entry | undefined): void {
-    const old = this.get(key)
+  /** @param old - The entry that the key has, if any. */
+  #set(key: string, entry: Entry | undefined, old?: Entry): void {
     this.size += Number(entry?.isTombstone === false) - Number(old?.isTombstone === false)
     this.mayHaveRemoved ||= old?.isTombstone === false && entry?.isTombstone !== false
     if (old !== undefined) this.#count(old, -sizeOf(key, old))
@@ -495,7 +504,7 @@ export function readChange(from: ByteReader, clock: Clock): Change {
   const dot = readStamp(from, clock)
   const entries: [string, Entry | undefined][] = []
   for (let left = from.integer('the number of entries', 0, MAX_RECEIVED.entries); left > 0; left--)
-    entries.push(readEntry(from, dot, clock.now))
+    entries.push(readEntry(from, dot, clock))
   const result = from.integer('a flag', 0, 1) === 1 ? readResult(from) : undefined
   return { view: dot.view, writer: dot.writer, version: dot.version, entries, result }
 }
@@ -521,15 +530,15 @@ function writeValue(into: ByteWriter, entry: Entry | undefined, now: number): vo
   entry.writeValue(into)
 }
 
-function readEntry(from: ByteReader, dot: Dot, now: number): [string, Entry | undefined] {
+function readEntry(from: ByteReader, dot: Dot, clock: Clock): [string, Entry | undefined] {
   const key = readKey(from)
-  const entry = readValue(from, dot, now)
+  const entry = readValue(from, dot, clock)
   // Version 0.6.0 stored every Keyv entry as evictable by default. One without a TTL must stay.
   if (entry?.isEvictable === true && entry.expiresAt === Infinity && key.includes('::')) entry.use = USES.kept
   return [key, entry]
 }
 
-function readValue(from: ByteReader, dot: Dot, now: number): Entry | undefined {
+function readValue(from: ByteReader, dot: Dot, { now, ownsInput }: Clock): Entry | undefined {
   const kind = from.integer('the length of a value', 0, MAX_COPIED_BYTES + 3)
   if (kind === 0) return undefined
   const ttl = from.integer('a TTL')
@@ -538,7 +547,7 @@ function readValue(from: ByteReader, dot: Dot, now: number): Entry | undefined {
   const use = idleMs >= COUNT_IDLE_MS ? USES.count : written
   const usedAt = use === USES.kept || use === USES.count ? 0 : now - idleMs
   const value = kind > 2 ? from.raw('a value', kind - 3) : kind === 2 ? null : undefined
-  return new Entry(dot, value, ttl === 0 ? Number.POSITIVE_INFINITY : now + ttl - 1, use, usedAt)
+  return new Entry(dot, value, ttl === 0 ? Number.POSITIVE_INFINITY : now + ttl - 1, use, usedAt, ownsInput)
 }
 
 function writeResult(into: ByteWriter, { slot, sequence, response }: Result): void {
@@ -553,6 +562,6 @@ function readResult(from: ByteReader): Result {
   return {
     slot,
     sequence,
-    response: new Uint8Array(from.raw('a result', from.integer('the length of a result', 0, MAX_RESULT_BYTES))),
+    response: from.copy('a result', from.integer('the length of a result', 0, MAX_RESULT_BYTES)),
   }
 }

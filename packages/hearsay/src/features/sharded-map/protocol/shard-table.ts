@@ -71,7 +71,7 @@ export class Shard {
   isCommitted = true
   /** This member's writer id in the version vector. It is reset whenever the copy may lose this member's writes. */
   writer: number | undefined
-  /** The last pending write of each key, and of each client's slot. */
+  /** The last pending write of each key, and of each client's slot. A single write of one key needs no index. */
   #lastWrites: Map<string | number, Write> | undefined
 
   constructor(id: number, view: number) {
@@ -125,21 +125,28 @@ export class Shard {
 
   /** Returns the last pending write of a key, or of a client's slot. */
   lastWrite(of: string | number): Write | undefined {
-    return this.#lastWrites?.get(of)
+    if (this.#lastWrites !== undefined) return this.#lastWrites.get(of)
+    const write = this.pending?.[0]
+    return write?.change.entries[0]?.[0] === of || write?.change.result?.slot === of ? write : undefined
   }
 
   push(write: Write): void {
-    const { entries, result } = write.change
+    if (this.pending?.push(write) === undefined) this.pending = [write]
+    if (this.pending.length === 1 && write.change.entries.length <= 1) return
+    const unindexed = this.#lastWrites === undefined ? this.pending : [write]
     const lastWrites = (this.#lastWrites ??= new Map())
-    ;(this.pending ??= []).push(write)
-    for (const [key] of entries) lastWrites.set(key, write)
-    if (result !== undefined) lastWrites.set(result.slot, write)
+    for (const next of unindexed) {
+      const { entries, result } = next.change
+      for (const [key] of entries) lastWrites.set(key, next)
+      if (result !== undefined) lastWrites.set(result.slot, next)
+    }
   }
 
   /** Removes the first pending write. */
   shift(): Write | undefined {
-    const write = this.pending?.shift()
-    if (this.pending?.length === 0) this.pending = this.#lastWrites = undefined
+    const isLast = this.pending?.length === 1
+    const write = isLast ? this.pending?.[0] : this.pending?.shift()
+    if (isLast) this.pending = this.#lastWrites = undefined
     else if (write !== undefined)
       for (const of of [write.change.result?.slot ?? 0, ...write.change.entries.map(([key]) => key)])
         if (this.#lastWrites?.get(of) === write) this.#lastWrites.delete(of)
@@ -190,8 +197,8 @@ export class ShardTable {
   forgottenUntil = 0
   /** The number of the last view for which this member has told the shards' owners which copies it has. */
   view = 0
-  /** Whether an entry or a result that expires has been seen since the last sweep began. */
-  mayExpire = false
+  /** The earliest expiry that has been seen since the last sweep began. */
+  nextExpiry: number = Number.POSITIVE_INFINITY
   readonly #shards = new Map<number, Shard>()
   readonly #slots = new Map<number, Slot>()
   readonly #now: () => number
@@ -199,13 +206,17 @@ export class ShardTable {
   #responseBytes = 0
   #lastUse = 0
 
-  /** @param onExpiring - Called when the table gets something that will expire. */
+  /** @param onExpiring - Called when the table gets something that will expire before {@link nextExpiry}. */
   constructor(now: () => number, onExpiring: () => void) {
     this.#now = now
-    this.#onExpiring = () => {
-      this.mayExpire = true
-      onExpiring()
-    }
+    this.#onExpiring = onExpiring
+  }
+
+  /** Asks for a sweep at a time, or soon after it. */
+  expireAt(time: number): void {
+    if (time >= this.nextExpiry) return
+    this.nextExpiry = time
+    this.#onExpiring()
   }
 
   ids(): Iterable<number> {
@@ -240,7 +251,7 @@ export class ShardTable {
     const growth = Math.max(0, this.bytes - bytes)
     this.growth += growth
     if (change.entries[0]?.[1]?.isEvictable === true) this.lastGrowth = growth
-    if (change.result !== undefined || copy.nextExpiry < Number.POSITIVE_INFINITY) this.#onExpiring()
+    for (const [, entry] of change.entries) if (entry !== undefined) this.expireAt(entry.expiresAt)
   }
 
   /** Records a read of a key. Returns whether it is the first. */
@@ -267,7 +278,7 @@ export class ShardTable {
     this.#count(shard, 1)
     copy.results = undefined
     for (const result of results) if (this.#register(shard, result)) (copy.results ??= []).push(result)
-    this.#onExpiring()
+    this.expireAt(copy.nextExpiry)
   }
 
   drop(shard: Shard): void {
@@ -292,8 +303,10 @@ export class ShardTable {
   /** Forgets the old results. The caller then looks for expired entries. */
   startSweep(): void {
     const now = this.#now()
-    for (const [slot, { forgetAt }] of this.#slots) if (forgetAt <= now) this.#forget(slot)
-    this.mayExpire = this.#slots.size > 0
+    this.nextExpiry = Number.POSITIVE_INFINITY
+    for (const [slot, { forgetAt }] of this.#slots)
+      if (forgetAt <= now) this.#forget(slot)
+      else this.expireAt(forgetAt)
   }
 
   *slots(): Generator<SlotState> {
@@ -304,7 +317,6 @@ export class ShardTable {
   learnSlot({ slot, sequence, ttlMs }: SlotState): void {
     if (sequence <= (this.#slots.get(slot)?.sequence ?? 0)) return
     this.#set(slot, { sequence, forgetAt: this.#now() + ttlMs, bytes: 0, shard: undefined })
-    this.#onExpiring()
   }
 
   /** @param hasSweep - Whether a sweep for expired entries is scheduled or running. */
@@ -329,12 +341,13 @@ export class ShardTable {
 
   #count(shard: Shard, sign: 1 | -1): void {
     invariant(this.#shards.get(shard.id) === shard, 'a copy that was dropped never changes')
-    this.bytes += sign * withIndex(0, shard.copy.bytes)
-    this.evictableBytes += sign * partOf(shard.copy, shard.copy.evictableBytes)
-    this.unusedBytes += sign * partOf(shard.copy, shard.copy.unusedBytes)
-    this.countBytes += sign * partOf(shard.copy, shard.copy.countBytes)
-    this.keys += sign * shard.copy.size
-    this.tombstones += sign * shard.copy.tombstones
+    const { copy } = shard
+    this.bytes += sign * withIndex(0, copy.bytes)
+    this.evictableBytes += sign * partOf(copy, copy.evictableBytes)
+    this.unusedBytes += sign * partOf(copy, copy.unusedBytes)
+    this.countBytes += sign * partOf(copy, copy.countBytes)
+    this.keys += sign * copy.size
+    this.tombstones += sign * copy.tombstones
     invariant(this.bytes >= 0 && this.keys >= 0, 'the totals of the copies are never negative')
   }
 
@@ -348,6 +361,7 @@ export class ShardTable {
   #set(slot: number, latest: Slot): void {
     this.#dropResult(slot)
     this.#slots.set(slot, latest)
+    this.expireAt(latest.forgetAt)
     this.#responseBytes += latest.bytes
     while (this.#slots.size > MAX_RESULTS || this.#responseBytes > MAX_RESPONSE_BYTES)
       this.#forget(this.#slots.keys().next().value as number)
@@ -364,8 +378,8 @@ export class ShardTable {
     this.#responseBytes -= bytes
     if (copy?.results === undefined) return
     const at = copy.results.findIndex((result) => result.slot === slot)
-    if (at >= 0) copy.results.splice(at, 1)
-    if (copy.results.length === 0) copy.results = undefined
+    if (at >= 0 && copy.results.length === 1) copy.results = undefined
+    else if (at >= 0) copy.results.splice(at, 1)
   }
 }
 

@@ -3,6 +3,8 @@ import type { ReplicatedShards } from './replicated-shards.ts'
 import type { Tombstones } from './tombstones.ts'
 import type { Work } from './work.ts'
 
+const BACKUP_SWEEP_MS = 60_000
+
 type SweptReplica = Pick<ReplicaContext, 'ownership' | 'owner' | 'local' | 'primary' | 'change'> &
   Pick<ReplicatedShards, 'remove'>
 
@@ -21,7 +23,9 @@ export function* removeExpired(replica: SweptReplica, tombstones: Tombstones): W
     // Keep expired tombstones while a missing member may return, because its disk may still have the deleted keys.
     if (keys.length > 0 && !owner.register && replica.change.outages?.isAway(id))
       keys = keys.filter((key) => copy.get(key)?.isTombstone === false)
-    local.mayExpire ||= copy.nextExpiry < Number.POSITIVE_INFINITY
+    // Only an owner renews `nextExpiry`, so that of a backup can be long past.
+    const isOwner = ownership.placement.owner(id) === ownership.self
+    local.expireAt(isOwner ? copy.nextExpiry : Math.max(copy.nextExpiry, now + BACKUP_SWEEP_MS))
     if (keys.length > 0) replica.remove(shard, keys)
     yield 1 + 8 * keys.length
   }

@@ -11,6 +11,10 @@ import {
   Placement,
   SHARD_COUNT,
 } from '../../../core/placement.ts'
+import { SHARD_COUNT as MAP_SHARDS } from './shards.ts'
+
+/** A view change looks at each shard a few times. Only a view that goes on to serve requests is worth a table. */
+const LOOKUPS_WITHOUT_TABLE = 4 * MAP_SHARDS
 
 /** A member's description of itself. */
 export interface Replica extends Required<Place> {
@@ -40,8 +44,10 @@ export class View implements Ballot {
   readonly hasDisks: boolean
   /** The cluster whose voters record this view, or 0 if an owner does without a quorum. */
   readonly cluster: number
-  /** Caches the last result of `holdersOf()`, because one request asks for the same shard several times. */
-  #last: { readonly shard: number; readonly holders: readonly ViewMember[] } | undefined
+  /** Caches the results of `holdersOf()` by shard. Shards with the same holders share one list. */
+  #holders: (readonly ViewMember[] | undefined)[] | undefined
+  readonly #lists = new Map<string, readonly ViewMember[]>()
+  #lookups = 0
 
   constructor({ number, digest }: Ballot, members: readonly ViewMember[]) {
     this.number = number
@@ -62,7 +68,8 @@ export class View implements Ballot {
    * another host, or else anywhere.
    */
   holdersOf(shard: number): readonly ViewMember[] {
-    if (this.#last?.shard === shard) return this.#last.holders
+    const known = this.#holders?.[shard]
+    if (known !== undefined) return known
     const owner = this.placement.owner(shard)
     if (owner === undefined) return []
     const chosen = [owner]
@@ -81,8 +88,10 @@ export class View implements Ballot {
       if (best === undefined) break
       chosen.push(best)
     }
-    this.#last = { shard, holders: chosen }
-    return chosen
+    if (++this.#lookups < LOOKUPS_WITHOUT_TABLE) return chosen
+    const ids = chosen.map(({ id }) => id).join()
+    if (!this.#lists.has(ids)) this.#lists.set(ids, chosen)
+    return ((this.#holders ??= new Array(MAP_SHARDS))[shard] = this.#lists.get(ids) ?? chosen)
   }
 
   /** Returns whether all holders of a shard are among `ids`. */
