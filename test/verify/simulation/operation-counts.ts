@@ -35,6 +35,7 @@ const RECORDED = {
   'map write of 1 KiB': { datagrams: 0, writes: 4.66, bytes: 2212, timers: 2.13 },
   'burst of 64 map reads': { datagrams: 0, writes: 14.12, bytes: 1460, timers: 4.45 },
   'burst of 64 map writes': { datagrams: 0, writes: 143.15, bytes: 11_864, timers: 63.6 },
+  '64 callers that each increment one key 10 times': { datagrams: 0, writes: 78.78, bytes: 25_080, timers: 55.38 },
   'web request with a rate limit and a session': { datagrams: 0, writes: 5.04, bytes: 384, timers: 3.63 },
   'idle second with keys that expire': { datagrams: 67.15, writes: 0, bytes: 8157, timers: 51.1 },
 } satisfies Record<string, Counts>
@@ -80,6 +81,16 @@ const WORKLOADS: Readonly<Record<keyof typeof RECORDED, Workload>> = {
     perSecond: 10,
     open: (node) =>
       withMap(node, (map, index) => Promise.all(Array.from({ length: 64 }, (_, i) => map.set(`${index} ${i}`, i)))),
+  },
+  '64 callers that each increment one key 10 times': {
+    perSecond: 2,
+    open: (node) =>
+      withMap(node, (map, index) => {
+        const increment = async (): Promise<void> => {
+          for (let i = 0; i < 10; i++) await map.increment(`key ${index}`)
+        }
+        return Promise.all(Array.from({ length: 64 }, increment))
+      }),
   },
   'idle second with keys that expire': {
     perSecond: 1,

@@ -422,7 +422,11 @@ export class MapClient {
     if (reply.status === STATUSES.failed) return this.#fail(request, this.#definite(request, outcomes[0] as Error))
     for (let i = 0; i < outcomes.length; i++)
       for (const call of request.groups[i] ?? []) this.#end(call, outcomes[i] as Uint8Array | Error)
-    this.#finish(request)
+    const isHot = request.sequence > 0 && (request.groups.length > 1 || (request.queue?.size ?? 0) > 1)
+    if (!isHot) return this.#finish(request)
+    // The callers are likely to write again at once. Otherwise the first of them would get a round trip of its own.
+    request.hasEnded = true
+    this.#holder.context.host.defer(() => this.#finish(request))
   }
 
   #backOff(request: Request): void {
@@ -499,7 +503,7 @@ export class MapClient {
   #finish(request: Request): void {
     const { key, slot, sequence, queue, groups } = request
     request.hasEnded = true
-    this.#requests.delete(request)
+    if (!this.#requests.delete(request)) return
     if (request.timer !== undefined) this.#backingOff.delete(request)
     this.#connections.clearTimer(request.timer)
     for (const { member, ticket } of request.attempts) this.#connections.cancel(member, ticket)
