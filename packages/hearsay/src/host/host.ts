@@ -98,6 +98,11 @@ export interface ClosableStorage extends RecordStorage {
 
 /** The parts of a host that only the kernel and the transport use. */
 export interface NodeHost extends Host {
+  /**
+   * Frees a large buffer at once, if `bytes` is all of it. Nothing may use the buffer afterward. Left to the garbage
+   * collector, such buffers cause full collections, which cost more than encrypting them.
+   */
+  free?(bytes: Uint8Array): void
   readonly network: Network
   /**
    * True if no running cluster can have this node's address as a seed, for example because the system chose the port.

@@ -56,6 +56,8 @@ export interface NetworkListener {
 
 /** A TCP connection. Each direction closes separately. */
 export interface Socket {
+  /** Returns whether the socket is done with the buffers of all writes. */
+  isFlushed?(): boolean
   /**
    * Queues bytes. Returns false if the send buffer is now full; `onDrain` is then called when the buffer is empty.
    * @param hasMore - Whether another write follows at once, so that both writes can share a system call.

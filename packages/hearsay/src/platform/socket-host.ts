@@ -25,6 +25,9 @@ import { isLocked, tryLock } from './storage/folder-lock.ts'
 import { LmdbStorage } from './storage/lmdb-storage.ts'
 import { MAX_DELAY_MS, TimerDriver } from './timer-driver.ts'
 
+/** Freeing a smaller buffer costs more than it saves. */
+const MIN_FREED_BYTES = 8192
+
 /**
  * Runs a node on Node.js, with real sockets, timers and files. Socket, timer and file callbacks do not inherit the
  * caller's asynchronous context.
@@ -127,6 +130,10 @@ export class SocketHost implements NodeHost {
   /** Runs an action after the current callback. All pending actions share one `process.nextTick()`. */
   afterCallback(action: () => void): void {
     if (this.#afterCallback.push(action) === 1) detached(() => nextTick(this.#runAfterCallback))
+  }
+
+  free({ buffer, length }: Uint8Array): void {
+    if (length >= MIN_FREED_BYTES && length === buffer.byteLength) (buffer as ArrayBuffer).transfer(0)
   }
 
   track<T>(work: Promise<T>): Promise<T> {

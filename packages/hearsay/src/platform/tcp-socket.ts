@@ -51,6 +51,10 @@ export class TcpSocket implements Socket {
     return hasRoom
   }
 
+  isFlushed(): boolean {
+    return this.#socket.writableLength === 0
+  }
+
   end(): void {
     this.#socket.end()
   }

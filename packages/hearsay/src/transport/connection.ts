@@ -94,8 +94,11 @@ export interface ConnectionListener {
   hello?(connection: Connection): Uint8Array
   /** @throws WireError if the hello is invalid */
   onHello(connection: Connection, hello: Uint8Array): void
-  /** @throws WireError if the record is invalid */
-  onRecord?(connection: Connection, record: Uint8Array): void
+  /**
+   * Returns whether it has kept a view of the record.
+   * @throws WireError if the record is invalid
+   */
+  onRecord?(connection: Connection, record: Uint8Array): boolean
   onDrain?(): void
   onAckDue?(): void
   /**
@@ -259,6 +262,7 @@ export class Connection implements ResumableListener {
   }
 
   onData(chunk: Uint8Array): void {
+    const isEncrypted = this.#cipher !== undefined
     this.#context.counters.bytesReceived += chunk.length
     try {
       for (let at = 0; at < chunk.length && this.state !== 'closed'; ) at = this.#read(chunk, at)
@@ -266,6 +270,7 @@ export class Connection implements ResumableListener {
       if (!(error instanceof WireError)) throw error
       this.#reject(error.message)
     }
+    if (isEncrypted && this.socket.route === undefined) this.#context.host.free?.(chunk)
     this.#context.loop.run()
   }
 
@@ -366,8 +371,10 @@ export class Connection implements ResumableListener {
     if (this.state === 'hello') {
       this.state = 'identified'
       this.listener.onHello(this, this.#verifyHello(plain))
-    } else if (plain.length > 0) this.listener.onRecord?.(this, plain)
-    else {
+    } else if (plain.length > 0) {
+      const isKept = this.listener.onRecord?.(this, plain) !== false
+      if (!isKept && plain !== record) this.#context.host.free?.(plain)
+    } else {
       this.#hasPeerEnded = true
       this.end()
     }

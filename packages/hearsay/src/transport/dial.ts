@@ -47,7 +47,8 @@ export function dial(host: TransportContext['host'], peer: PeerId, listener: Soc
   let chosen = open()
   let cancelRedial = host.schedule(REDIAL_MS, redial)
   return {
-    write: (bytes) => chosen.write(bytes),
+    isFlushed: () => chosen.isFlushed?.() === true,
+    write: (bytes, hasMore) => chosen.write(bytes, hasMore),
     end: () => chosen.end(),
     pause: () => chosen.pause(),
     resume: () => chosen.resume(),

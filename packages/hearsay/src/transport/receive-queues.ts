@@ -137,10 +137,11 @@ export class ReceiveQueues implements ReceiveAccount {
   }
 
   /**
-   * Adds the contents of a data frame to queue `id`. The frame can start and end in the middle of a message.
+   * Adds the contents of a data frame to queue `id`. The frame can start and end in the middle of a message. Returns
+   * whether it has kept a view of `data`.
    * @throws WireError if the frame is malformed or the peer ignores flow control
    */
-  add(id: number, data: Uint8Array, partials: PartialMessages): void {
+  add(id: number, data: Uint8Array, partials: PartialMessages): boolean {
     const queue = this.#queues.get(id) ?? this.#open(id)
     const start = this.#continue(queue, data, partials)
     const reader = new VarintReader(data, start)
@@ -154,17 +155,20 @@ export class ReceiveQueues implements ReceiveAccount {
       batchCost += size + MESSAGE_COST
       end = reader.at += size
     }
-    if (end > start) {
+    const whole = end > start ? compact(end - start === data.length ? data : data.subarray(start, end)) : undefined
+    if (whole !== undefined) {
       this.#reserve(queue, batchCost)
-      this.#push(queue, compact(end - start === data.length ? data : data.subarray(start, end)))
+      this.#push(queue, whole)
     }
-    if (end === data.length) return
+    const isKept = whole !== undefined && whole.buffer === data.buffer
+    if (end === data.length) return isKept
     const length = reader.at - end + size
     const isAccepted = this.#accepts(queue, size)
     const cost = size + MESSAGE_COST
     this.#reserve(queue, isAccepted ? cost : MESSAGE_COST)
     partials.set(id, { bytes: isAccepted ? NO_BYTES : undefined, length, cost, filled: 0 })
     this.#continue(queue, data.subarray(end), partials)
+    return isKept
   }
 
   /** Frees the incomplete messages of a connection that has closed. */

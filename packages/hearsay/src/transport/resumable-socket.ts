@@ -493,7 +493,10 @@ export class ResumableSocket implements Socket {
     this.#acked += bytes
     this.#progressAt = this.#router.host.now()
     const tunnel = this.#tunnel
-    let rest = bytes - discard(this.#inFlight, bytes)
+    // A faulty peer can acknowledge bytes that the socket has yet to send.
+    const sent: Uint8Array[] | undefined = this.#direct?.tcp.isFlushed?.() === true ? [] : undefined
+    let rest = bytes - discard(this.#inFlight, bytes, sent)
+    for (const chunk of sent ?? []) this.#router.host.free?.(chunk)
     if (tunnel !== undefined) rest -= discard(tunnel.unsent, rest)
     // the end of the stream counts as one byte
     invariant(rest <= 1 || !this.#isRetaining, 'a stream keeps its bytes until they are acknowledged')
@@ -591,7 +594,7 @@ function discard(chunks: Fifo<Uint8Array>, maxBytes: number, removed?: Uint8Arra
     const length = Math.min(chunk.length, maxBytes - bytes)
     if (length < chunk.length) chunks.replaceFirst(chunk.subarray(length))
     else chunks.shift()
-    removed?.push(chunk.subarray(0, length))
+    removed?.push(length < chunk.length ? chunk.subarray(0, length) : chunk)
     bytes += length
   }
   return bytes

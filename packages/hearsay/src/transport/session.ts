@@ -127,6 +127,8 @@ export class Session implements ConnectionListener, Recipient {
   #mustPing = false
   #mustPong = false
   #mustCredit = false
+  /** Whether a frame of the current record has been passed on without a copy. */
+  #keepsRecord = false
   /**
    * The number of ticks during which the peer has held receive-buffer memory without completing a message. A tick
    * counts only if other peers are waiting for memory.
@@ -327,7 +329,13 @@ export class Session implements ConnectionListener, Recipient {
     this.flush()
   }
 
-  onRecord(connection: Connection, bytes: Uint8Array): void {
+  onRecord(connection: Connection, bytes: Uint8Array): boolean {
+    this.#keepsRecord = false
+    this.#onRecord(connection, bytes)
+    return this.#keepsRecord
+  }
+
+  #onRecord(connection: Connection, bytes: Uint8Array): void {
     const { counters, host } = this.#pool.context
     const { backpressure } = this.#pool
     this.#pool.unchecked?.add(this)
@@ -481,9 +489,11 @@ export class Session implements ConnectionListener, Recipient {
     if (type === FRAME.data) {
       const { protocols, loop, receiveBudget } = this.#pool.context
       this.#receiving ??= new ReceiveQueues(this, protocols, loop, receiveBudget)
-      this.#receiving.add(reader.next(), takeBody(reader), (connection.partials ??= new Map()))
+      if (this.#receiving.add(reader.next(), takeBody(reader), (connection.partials ??= new Map())))
+        this.#keepsRecord = true
     } else if (type === FRAME.packet) {
       if (!connection.isOutbound && !this.#isFallback) this.#setFallback(true)
+      this.#keepsRecord = true
       this.#pool.listener.onPacket(this.peer, takeBody(reader), connection.sender)
     } else if (type === FRAME.credit) {
       const queue = reader.next()
