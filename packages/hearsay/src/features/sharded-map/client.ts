@@ -8,7 +8,7 @@ import type { Attempt, Connections, Ticket, Timer } from './connections.ts'
 import type { Holder } from './holder.ts'
 import type { MapService } from './map-service.ts'
 import type { Reply } from './protocol/requests.ts'
-import { Rope } from './protocol/rope.ts'
+import { type Pieces, Rope } from './protocol/rope.ts'
 import { MAX_COPIED_BYTES, RESULT_MS } from './protocol/shard-copy.ts'
 import { shardOf } from './protocol/shards.ts'
 import {
@@ -170,20 +170,27 @@ export class MapClient {
   }
 
   /**
-   * Runs an operation, and returns its response. The result is synchronous if this node can answer a read from its own
-   * copy.
+   * Runs a read, and returns its response. The result is synchronous if this node can answer from its own
+   * copy. A large value is then the second piece.
    */
-  run(key: string, operation: Operation, options: CallOptions): Uint8Array | Promise<Uint8Array> {
+  read(key: string, operation: Operation, options: CallOptions): Pieces | Promise<Uint8Array> {
+    const isPlain = options.signal === undefined && !REQUESTS.hasSubscribers
+    const mayRead = isPlain && !this.#precedes(key, operation) && !this.#holder.isCutOff
+    const response = mayRead && ++this.#local < LOCAL_PER_TURN ? this.#service.readAtOnce(key, operation) : undefined
+    if (response === undefined) return this.run(key, operation, options)
+    this.#holder.context.counters.requests++
+    return response
+  }
+
+  /** Runs an operation, and resolves with its response. */
+  run(key: string, operation: Operation, options: CallOptions): Promise<Uint8Array> {
     const { node, ownership, counters } = this.#holder.context
     counters.requests++
     if (REQUESTS.hasSubscribers)
       return REQUESTS.trace({ node, ring: ownership.ring, key: '' }, ({ traceContext }) =>
         this.#start(key, operation, options, traceContext),
       )
-    const mayRead =
-      isRead(operation) && options.signal === undefined && !this.#precedes(key, operation) && !this.#holder.isCutOff
-    const response = mayRead && ++this.#local < LOCAL_PER_TURN ? this.#service.readAtOnce(key, operation) : undefined
-    return response ?? this.#start(key, operation, options)
+    return this.#start(key, operation, options)
   }
 
   /** Returns the error for an operation that fails fast, if this node knows that it is cut off. */

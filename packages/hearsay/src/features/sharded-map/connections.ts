@@ -221,7 +221,7 @@ export class Connections {
     if (connection.queuedBytes > MAX_QUEUED_BYTES.answer) return this.#context.countDrop('ERR_OVERLOADED')
     const answer = ({ status, body }: Reply): void => {
       if (this.#byPeer.get(connection.peer) === connection)
-        this.#messageFor(connection, body.length).replies.push({ id: request.id, status, body })
+        this.#messageFor(connection, lengthOf(body)).replies.push({ id: request.id, status, body })
     }
     const reply =
       connection.queuedBytes > MAX_QUEUED_BYTES.serve ? RETRY : this.#serve(request, connection.name, answer)

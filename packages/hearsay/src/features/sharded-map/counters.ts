@@ -3,6 +3,7 @@ import { type CallOptions, MAX_TIMEOUT_MS, type MapClient } from './client.ts'
 import { applyCount, type Count, RecentCounts, readTotal, type Sum, sumOf, type Total } from './count.ts'
 import type { Holder } from './holder.ts'
 import type { MapService } from './map-service.ts'
+import { join } from './protocol/rope.ts'
 import { shardOf } from './protocol/shards.ts'
 import { COUNTS, isLazy, OPERATIONS, type Operation, plain, readTtl } from './wire.ts'
 
@@ -144,7 +145,7 @@ export class Counters {
     const known = this.#table.get(key, at)
     const isFresh = known !== undefined && at - known.at < this.#client.silentMs(shardOf(key)) + BACKUP_LAG_MS
     try {
-      const reader = new ByteReader((await this.#client.run(key, plain(OPERATIONS.peek), ASK_BACKUP)).subarray(1))
+      const reader = new ByteReader(join(await this.#client.read(key, plain(OPERATIONS.peek), ASK_BACKUP)).subarray(1))
       if (!reader.isAtEnd) reader.integer('a version')
       const count = reader.isAtEnd ? undefined : this.#service.decodeCount(at + readTtl(reader), reader.rest())
       if (!isFresh || count?.isBlocked === true || (count?.value ?? -Infinity) > known.value) this.#set(key, count)

@@ -136,9 +136,7 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
           const reply = serve(request, from, resolve)
           if (reply !== undefined) resolve(reply)
         })
-        const response = new Uint8Array(1 + body.length).fill(status, 0, 1)
-        response.set(body, 1)
-        return response
+        return join([Uint8Array.of(status), body].flat())
       })
       const open = (name: string, options: ShardedMapOptions): OpenShardedMap<unknown> => {
         const { maxBytes, backups = 1 } = options

@@ -16,6 +16,7 @@ import type { Holder } from './holder.ts'
 import { checkRoom, crowdedKeys } from './memory.ts'
 import type { LocalShard, ReplicatedShards } from './protocol/replicated-shards.ts'
 import type { Reply } from './protocol/requests.ts'
+import { join, type Pieces, Rope } from './protocol/rope.ts'
 import {
   type Dot,
   Entry,
@@ -115,7 +116,7 @@ export class MapService {
   }
 
   /** Answers a read from this node's own copy. Returns undefined if the read must be sent as a request instead. */
-  readAtOnce(key: string, operation: Operation): Uint8Array | undefined {
+  readAtOnce(key: string, operation: Operation): Pieces | undefined {
     const id = shardOf(key)
     return this.needsOwner(id, key, operation) || this.#announced.isAwaited(key)
       ? undefined
@@ -133,7 +134,7 @@ export class MapService {
   }
 
   /** Answers a read from this node's copy. Returns undefined if the copy cannot answer it at once. */
-  #read(id: number, key: string, operation: Operation): Uint8Array | undefined {
+  #read(id: number, key: string, operation: Operation): Pieces | undefined {
     const { host, ownership, counters, run } = this.#holder.context
     const allowsPending = operation.type !== OPERATIONS.get
     host.reportLag()
@@ -229,7 +230,7 @@ export class MapService {
    * Answers a `get` on the key's owner. If the key has expired, it is first removed from all copies. Otherwise a
    * backup, on which the key expires slightly later, could bring it back.
    */
-  #removeExpired(key: string, shard: LocalShard): Uint8Array {
+  #removeExpired(key: string, shard: LocalShard): Pieces {
     const now = this.#now
     const entry = shard.get(key)
     if (entry?.isTombstone !== false || entry.expiresAt > now)
@@ -364,14 +365,14 @@ export class MapService {
     if (keys.length > 0) this.#shards.remove(shard, keys)
   }
 
-  #describe(entry: Entry | undefined, now: number, { type }: Pick<Operation, 'type'>): Uint8Array {
+  #describe(entry: Entry | undefined, now: number, { type }: Pick<Operation, 'type'>): Pieces {
     if (entry === undefined || entry.isTombstone) return NOTHING
-    const writer = writerFor()
+    const writer = new Rope()
     if (type === OPERATIONS.use || type === OPERATIONS.peek) writer.byte(entry.use)
     writer.integer(entry.version)
     writeTtl(writer, entry.expiresAt - now)
     entry.writeValue(writer)
-    return writer.toBytes()
+    return writer.toPieces()
   }
 
   /** @param stored - The key's entry or tombstone, unless that has expired. */
@@ -379,7 +380,7 @@ export class MapService {
     const { type, ttlMs, argument } = operation
     const current = stored?.isTombstone === true ? undefined : stored
     const existed = current === undefined ? NO : YES
-    if (isRead(operation)) return { response: this.#describe(current, now, operation) }
+    if (isRead(operation)) return { response: join(this.#describe(current, now, operation)) }
     if (!this.#holds(operation, current, stored)) return { response: NO }
     if (type <= OPERATIONS.save) {
       const isUsed = operation.isUsed === true || current?.use === USES.used

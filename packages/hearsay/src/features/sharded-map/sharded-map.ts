@@ -39,6 +39,7 @@ import type { Holder } from './holder.ts'
 import { type MapAccess, restoreMapBackup, writeMapBackup } from './map-backup.ts'
 import type { MapService } from './map-service.ts'
 import { tooLarge } from './memory.ts'
+import type { Pieces } from './protocol/rope.ts'
 import { MAX_COPIED_BYTES, USES } from './protocol/shard-copy.ts'
 import { SCAN_RETRY_MS, type ScannedEntry, type ScanOptions, type ScanPage, type ScanRoute, scanPages } from './scan.ts'
 import {
@@ -112,7 +113,7 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     if (keys.length > MAX_MANY)
       throw new HearsayError('ERR_TOO_LARGE', `getMany() has ${keys.length} keys, but the limit is ${MAX_MANY}`)
     for (const key of keys) checkKey(key)
-    const responses = await Promise.all(keys.map(async (key) => this.#client.run(key, GET, options)))
+    const responses = await Promise.all(keys.map(async (key) => this.#client.read(key, GET, options)))
     return responses.map(this.#readValue)
   }
 
@@ -159,14 +160,14 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     isUse: boolean,
   ): Promise<(ShardedMapEntry<T> & { readonly isFirstUse: boolean; readonly isEvictable: boolean }) | undefined> {
     this.assertOpen()
-    const running = this.#client.run(key, isUse ? USE : PEEK, options)
-    const response = running instanceof Uint8Array ? running : await running
-    const entry = this.#readEntry(response.subarray(1))
-    const isUnused = response[0] === USES.unused
-    return (
-      entry &&
-      Object.assign(entry, { isFirstUse: isUse && isUnused, isEvictable: isUnused || response[0] === USES.used })
-    )
+    const running = this.#client.read(key, isUse ? USE : PEEK, options)
+    const response = 'then' in running ? await running : running
+    const entry = this.#readEntry(response, true)
+    if (entry === undefined) return undefined
+    const use = headOf(response)[0]
+    const { value, version, ttlMs } = entry
+    const isUnused = use === USES.unused
+    return { value, version, ttlMs, isFirstUse: isUse && isUnused, isEvictable: isUnused || use === USES.used }
   }
 
   /** @internal Runs a write on a valid key, and resolves with whether its condition has held. */
@@ -293,28 +294,31 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     if (options !== NO_OPTIONS) checkOptions(options, rules)
   }
 
-  async #read<R>(key: string, options: RequestOptions, read: (response: Uint8Array) => R): Promise<R> {
+  async #read<R>(key: string, options: RequestOptions, read: (response: Pieces) => R): Promise<R> {
     this.#check(key, options, WAIT)
-    const response = this.#client.run(key, GET, options)
-    return read(response instanceof Uint8Array ? response : await response)
+    const response = this.#client.read(key, GET, options)
+    return read('then' in response ? await response : response)
   }
 
-  readonly #readEntry = (response: Uint8Array): ShardedMapEntry<T> | undefined => {
-    if (response.length === 0) return undefined
-    const reader = new ByteReader(response)
+  readonly #readEntry = (response: Pieces, hasUse = false): ShardedMapEntry<T> | undefined => {
+    const head = headOf(response)
+    if (head.length === 0) return undefined
+    const reader = new ByteReader(head)
+    if (hasUse) reader.byte('a use')
     const version = reader.integer('a version')
     const ttlMs = readTtl(reader)
-    return { value: this.service.decode(response.subarray(reader.offset)) as T, version, ttlMs }
+    const bytes = head === response ? reader.raw('a value', head.length - reader.offset) : (response[1] as Uint8Array)
+    return { value: this.service.decode(bytes) as T, version, ttlMs }
   }
 
-  readonly #readValue = (response: Uint8Array): T | undefined => this.#readEntry(response)?.value
+  readonly #readValue = (response: Pieces): T | undefined => this.#readEntry(response)?.value
 
   #write(
     key: string,
     type: number,
     options: ShardedMapSetOptions,
     argument?: Uint8Array | number,
-  ): Uint8Array | Promise<Uint8Array> {
+  ): Promise<Uint8Array> {
     return this.#client.run(key, operationOf(type, options, argument), options)
   }
 
@@ -362,6 +366,10 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     checkKey(prefix ?? '')
     return { prefix, signal, timeoutMs }
   }
+}
+
+function headOf(response: Pieces): Uint8Array {
+  return response instanceof Uint8Array ? response : (response[0] as Uint8Array)
 }
 
 async function* flatten<R>(pages: AsyncIterable<ScanPage>, read: (entry: ScannedEntry) => R): AsyncIterableIterator<R> {

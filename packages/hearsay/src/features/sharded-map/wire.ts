@@ -2,6 +2,7 @@ import { ByteReader, type ByteWriter, HearsayError, type HearsayErrorCode } from
 import { writerFor } from '../ring/index.ts'
 import type { ShardedMapSetOptions } from './api.ts'
 import type { Reply } from './protocol/requests.ts'
+import { join } from './protocol/rope.ts'
 import { MAX_COPIED_BYTES } from './protocol/shard-copy.ts'
 
 /** The rpc method that asks an owner for one page of its shards. */
@@ -256,8 +257,8 @@ export function failure(error: Error): Reply {
  * @throws {DecodeError}
  */
 export function readOutcomes({ status, body }: Reply, { sequence, operations }: Batch): (Uint8Array | Error)[] {
-  if (sequence === 0 && status === STATUSES.served) return [body]
-  const from = new ByteReader(body)
+  if (sequence === 0 && status === STATUSES.served) return [join(body)]
+  const from = new ByteReader(join(body))
   const outcomes = []
   do {
     const code = ERRORS[from.integer('an outcome', Number(status === STATUSES.failed), ERRORS.length) - 1]

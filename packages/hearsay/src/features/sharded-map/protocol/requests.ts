@@ -1,6 +1,6 @@
 import type { Env, PeerId, TimerId } from '../../../core/env.ts'
 import type { RuntimeEvent } from '../../../core/event.ts'
-import { BYTES, type Field, FLAG, list, record, repeatedText, TEXT, UINT } from '../../../core/fields.ts'
+import { type Field, FLAG, list, record, repeatedText, TEXT, UINT } from '../../../core/fields.ts'
 import type { Layer } from '../../../core/layer.ts'
 import type { Protocol } from '../../../core/protocol.ts'
 import { PACKED_TRACE_CONTEXT } from '../../../core/trace-context.ts'
@@ -29,7 +29,7 @@ export interface KeyRequest {
 export interface Reply {
   /** One of the `STATUSES` in `wire.ts`. */
   readonly status: number
-  readonly body: Uint8Array
+  readonly body: Pieces
 }
 
 /** The requests and replies that one member has produced for another during one event-loop callback. */
@@ -69,12 +69,12 @@ const REPLY: Field<MapMessage['replies'][number]> = {
   write(sink, { id, status, body }, addresses) {
     UINT.write(sink, id, addresses)
     UINT.write(sink, status, addresses)
-    BYTES.write(sink, body, addresses)
+    PIECES.write(sink, body, addresses)
   },
   read: (reader, addresses) => ({
     id: UINT.read(reader, addresses),
     status: UINT.read(reader, addresses),
-    body: BYTES.read(reader, addresses),
+    body: PIECES.read(reader, addresses),
   }),
 }
 
