@@ -1,7 +1,7 @@
 import { Fifo } from 'hearsay-common'
 import type { PeerId } from '../core/env.ts'
 import { invariant } from '../core/invariant.ts'
-import type { Host } from '../host/host.ts'
+import type { NodeHost } from '../host/host.ts'
 import type { Socket, SocketError, SocketListener } from '../host/network.ts'
 import {
   isAuthentic,
@@ -60,7 +60,7 @@ export interface ResumableListener extends SocketListener {
 
 /** The services that the node's router provides to a socket. */
 export interface SocketRouter {
-  readonly host: Pick<Host, 'now' | 'defer'>
+  readonly host: Pick<NodeHost, 'now' | 'defer' | 'free'>
   readonly isClosed: boolean
   send(message: TunnelMessage): void
   /** Calls {@link ResumableSocket.tick} periodically, until `tick` returns false. */
