@@ -1,8 +1,8 @@
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { type Answer, encode } from 'dns-packet'
+import { INSTANCES } from './instances.ts'
 
-const INSTANCES_PER_SERVICE = 5
 const TIMEOUT_MS = 120_000
 
 /** Sends DNS queries over UDP, and rejects if an answer lacks an instance. Without EDNS, Consul would send only three. */
@@ -21,7 +21,7 @@ export async function sendDnsQueries(
   const send = (): void => socket.send(queries[sent++ % queries.length] as Buffer)
   socket.on('message', (response) => {
     const answers = response.readUInt16BE(6)
-    if (answers !== INSTANCES_PER_SERVICE) socket.emit('error', new Error(`a DNS response has ${answers} answers`))
+    if (answers !== INSTANCES) socket.emit('error', new Error(`a DNS response has ${answers} answers`))
     else if (++received === count) socket.emit('done')
     else if (sent < count) send()
   })

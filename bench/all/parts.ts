@@ -7,4 +7,7 @@ export const PARTS: Readonly<Record<string, () => Promise<{ readonly part: Part 
   express: () => import('../sharded-map/express-part.ts'),
   node: () => import('../node/node-part.ts'),
   rpc: () => import('../rpc/rpc-part.ts'),
+  'agent-kv': () => import('../agent/kv-part.ts'),
+  'agent-catalog': () => import('../agent/catalog-part.ts'),
+  'agent-process': () => import('../agent/process-part.ts'),
 }

@@ -48,7 +48,10 @@ export const SHARDS: Readonly<Record<string, Shard>> = {
   ),
   planner: shard(1, 'plan'),
   speed: shard(1, 'versus-brokers idle-cost population scale'),
-  scaling: shard(1, 'scaling-map scaling-adapters scaling-express scaling-node scaling-rpc'),
+  scaling: shard(
+    1,
+    'scaling-map scaling-adapters scaling-express scaling-node scaling-rpc scaling-agent-kv scaling-agent-catalog scaling-agent-process',
+  ),
   rivals: shard(1, 'packet-path versus-gossipsub versus-serf'), // these fail on a busy machine
   'papers-epidemics': shard(1, 'experiments-epidemics'),
   'papers-detection': shard(2, 'experiments-detection evidence'), // the second one mostly waits
