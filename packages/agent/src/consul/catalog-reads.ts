@@ -6,7 +6,7 @@ import { aclFilterHeader, mayReadCatalog } from './acl.ts'
 import type { BlockingQueries, Subscribe } from './blocking.ts'
 import { CatalogSelection, nodeNameOf } from './catalog-selection.ts'
 import { isConsistentRead } from './query.ts'
-import { CachedJson } from './response-body.ts'
+import { CachedJson, stringify } from './response-body.ts'
 import { ConsulError, type ConsulRequest, type ConsulResponse } from './route.ts'
 
 /** The part of the catalog that a response depends on. `all` is the whole catalog. */
@@ -156,6 +156,6 @@ async function renderBody(
   distance?: (node: string) => number,
 ): Promise<Omit<Rendered, 'index'>> {
   const selection = new CatalogSelection(view, request, distance)
-  const json = new CachedJson(await render(selection, request))
+  const json = new CachedJson(stringify(await render(selection, request)))
   return { json, isFilteredByAcl: selection.isFilteredByAcl }
 }

@@ -12,13 +12,15 @@ export const SANDBOX_HEADERS: Readonly<Record<string, string>> = {
 export class CachedJson {
   readonly bytes: Buffer
 
-  constructor(value: unknown) {
-    this.bytes = Buffer.from(stringify(value))
+  constructor(text: string) {
+    this.bytes = Buffer.from(text)
   }
 
-  /** Lets `JSON.stringify` serialize the value. The `?pretty` query parameter needs this. */
+  /** Lets `JSON.stringify` serialize the value, with every digit of its numbers. `?pretty` needs this. */
   toJSON(): unknown {
-    return JSON.parse(this.bytes.toString())
+    return JSON.parse(this.bytes.toString(), (_key, item: unknown, { source = '' }: { source?: string } = {}) =>
+      typeof item === 'number' && /^\d{16,}$/.test(source) ? BigInt(source) : item,
+    )
   }
 }
 
@@ -37,7 +39,7 @@ export function responseBody(
 }
 
 /** Like `JSON.stringify`, but writes a bigint as a number with all of its digits. */
-function stringify(value: unknown, indent?: number): string {
+export function stringify(value: unknown, indent?: number): string {
   try {
     return JSON.stringify(value, undefined, indent)
   } catch {

@@ -41,7 +41,10 @@ export class AgentKv {
     const target: KvTarget = {
       agentName: node.name,
       blocking: consul.blocking,
-      gossip: new GossipKv(() => this.#openGossipStore()),
+      gossip: new GossipKv(
+        () => this.#openGossipStore(),
+        () => node.stores().some(({ name, mayWrite }) => name === KV_STORE && mayWrite),
+      ),
       strong: this.#strong,
       ignoresConsistent,
       catalog: () => node.catalog.ready({ timeoutMs: 10_000 }).then(() => node.catalog.view),

@@ -27,7 +27,7 @@ export function blockingRead<T>(
     const isDefaultStrong = data.newestIndex !== undefined && !request.query.has('consistent')
     const consistency =
       isDefaultStrong && !request.query.has('stale') ? { 'X-Consul-Effective-Consistency': 'leader' } : {}
-    const headers = { ...response.headers, ...consistency, 'X-Consul-Index': String(consulIndex(listing.index)) }
-    return { ...response, headers }
+    const headers = { 'X-Consul-Index': String(consulIndex(listing.index)), ...response.headers, ...consistency }
+    return Object.assign(response, { headers })
   })
 }

@@ -1,7 +1,9 @@
 import { KeyedListeners } from 'hearsay-common'
 import type { StrongRange } from 'hearsay/plugins'
+import { PrefixMap } from './prefix-map.ts'
 
 const MAX_REMEMBERED_KEYS = 16_384
+const MAX_REMEMBERED_PREFIXES = 1024
 
 /**
  * Remembers when each key last changed, even if the key was deleted. Wakes the queries that are waiting for a change.
@@ -9,6 +11,8 @@ const MAX_REMEMBERED_KEYS = 16_384
 export class ChangeIndex {
   /** The index of each key's last change, oldest change first. */
   readonly #changes = new Map<string, number>()
+  /** The last recorded change under each prefix that was read recently. It saves a scan of all changes. */
+  readonly #prefixes = new PrefixMap<{ index: number }>()
   readonly #listeners = new KeyedListeners<string>()
   /** The change index that is assumed for untracked keys. No untracked key has changed since this index. */
   #floor = 0
@@ -16,6 +20,11 @@ export class ChangeIndex {
 
   get newest(): number {
     return this.#newest
+  }
+
+  /** The index of every key whose last change is not remembered. */
+  get floor(): number {
+    return this.#floor
   }
 
   get hasListeners(): boolean {
@@ -28,9 +37,13 @@ export class ChangeIndex {
    */
   indexOf(range: StrongRange): number {
     if ('key' in range) return Math.max(this.#changes.get(range.key) ?? this.#floor, 1)
+    const known = this.#prefixes.get(range.prefix)
+    if (known !== undefined) return Math.max(known.index, this.#floor)
     let index = this.#floor
     for (const [key, changedAt] of this.#changes)
       if (changedAt > index && key.startsWith(range.prefix)) index = changedAt
+    if (this.#prefixes.size === MAX_REMEMBERED_PREFIXES) this.#prefixes.clear()
+    this.#prefixes.set(range.prefix, { index })
     return index
   }
 
@@ -39,6 +52,7 @@ export class ChangeIndex {
     const latest = Math.max(index, this.#changes.get(key) ?? this.#floor)
     this.#changes.delete(key)
     this.#changes.set(key, latest)
+    for (const prefix of this.#prefixes.matching(key)) prefix.index = Math.max(prefix.index, latest)
     if (this.#changes.size > MAX_REMEMBERED_KEYS) this.#forgetOlderHalf()
     this.wake(key, index)
   }
@@ -60,6 +74,7 @@ export class ChangeIndex {
   /** Assumes that every key changed at this index. */
   reset(index: number): void {
     this.#changes.clear()
+    this.#prefixes.clear()
     this.#floor = this.#newest = index
     this.wakeAll()
   }

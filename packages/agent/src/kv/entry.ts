@@ -1,4 +1,5 @@
 import type { StrongRange } from 'hearsay/plugins'
+import { stringify } from '../consul/response-body.ts'
 import { consulIndex } from './consul-index.ts'
 
 /** A key's value and its metadata. */
@@ -16,6 +17,8 @@ export interface KvValue {
 export interface KvEntry extends KvValue {
   readonly key: string
   readonly modifyIndex: number
+  /** The result of {@link entryText}, if the entry remembers it. */
+  readonly text?: string
 }
 
 /** The entries in a key range, with the range's blocking query index (`X-Consul-Index`). */
@@ -74,12 +77,17 @@ export function entryJson({ lockIndex, key, flags, value, session, createIndex, 
   return {
     LockIndex: lockIndex,
     Key: key,
-    Flags: flags,
+    Flags: flags <= Number.MAX_SAFE_INTEGER ? Number(flags) : flags, // a bigint is slow to serialize
     Value: value.length === 0 ? null : value.toString('base64'),
     ...(session === '' ? {} : { Session: session }),
     CreateIndex: Math.min(consulIndex(createIndex), consulIndex(modifyIndex)),
     ModifyIndex: consulIndex(modifyIndex),
   }
+}
+
+/** Returns an entry as JSON text, in Consul's format. */
+export function entryText(entry: KvEntry): string {
+  return stringify(entryJson(entry))
 }
 
 /**

@@ -5,14 +5,15 @@ import { ConsulError } from '../consul/route.ts'
 import { ChangeIndex } from './change-index.ts'
 import { consulIndex } from './consul-index.ts'
 import type { KvEntry, Listing, Watchable } from './entry.ts'
-import { encodeRecord, readRecord, readRecords, storedKey, storedRange } from './gossip-records.ts'
-import { shareReads } from '../shared-reads.ts'
+import { FolderCache } from './folder-cache.ts'
+import { encodeRecord, type KvRecord, readRecord, readRecords, storedKey, storedRange } from './gossip-records.ts'
 
 /** The name of the replicated store that holds the KV data when no strong store is configured. */
 export const KV_STORE = 'consul-kv'
 
 /** How long a request waits for a newly opened store to finish its first sync. */
 const SYNC_TIMEOUT_MS = 1000
+const WRITABLE_CHECK_MS = 250
 
 /**
  * Implements the KV API on a replicated store. Locks and transactions are not supported. The last writer wins. Consul
@@ -20,30 +21,40 @@ const SYNC_TIMEOUT_MS = 1000
  */
 export class GossipKv implements Watchable<KvEntry> {
   readonly #openStore: () => Promise<ReplicatedStore>
+  readonly #mayWrite: () => boolean
   readonly #changes = new ChangeIndex()
+  readonly #cache = new FolderCache({
+    get: (key) => {
+      const record = readRecord(this.#store, key)
+      return record && this.#entryOf(record)
+    },
+    list: (prefix) => readRecords(this.#store, prefix).map((record) => this.#entryOf(record)),
+  })
   #store: ReplicatedStore | undefined
   #isSynced = false
+  #writable = { at: Number.NEGATIVE_INFINITY, value: false }
   /** Changes that no read has separated may share an index. A large sync then keeps the index close to the clock. */
   #wasRead = false
 
-  constructor(openStore: () => Promise<ReplicatedStore>) {
+  /** @param mayWrite - Returns whether the store accepts writes. */
+  constructor(openStore: () => Promise<ReplicatedStore>, mayWrite: () => boolean) {
     this.#openStore = openStore
+    this.#mayWrite = mayWrite
   }
 
   /**
    * Reads a key or a prefix. Waits for the store's first sync, unless the read is for a single key that already exists.
    */
-  readonly read: (range: StrongRange) => Promise<Listing<KvEntry>> = shareReads(async (range) => {
+  readonly read = async (range: StrongRange): Promise<Listing<KvEntry>> => {
     const store = await this.#open()
-    if (!('key' in range) || readRecord(store, range.key) === undefined) await this.#synced(store)
-    const found = 'key' in range ? [readRecord(store, range.key) ?? []].flat() : [...readRecords(store, range.prefix)]
+    let entries = 'key' in range || this.#isSynced ? this.#entriesIn(range) : []
+    if (entries.length === 0 && !this.#isSynced) {
+      await this.#synced(store)
+      entries = this.#entriesIn(range)
+    }
     this.#wasRead = true
-    const entries = found.map((record) => {
-      const modifyIndex = this.#changes.indexOf({ key: storedKey(record.key) })
-      return { ...record, createIndex: Math.min(consulIndex(record.createIndex), modifyIndex), modifyIndex }
-    })
     return { entries, index: this.#changes.indexOf(storedRange(range)) }
-  })
+  }
 
   subscribe(range: StrongRange, listener: () => void): () => void {
     return this.#changes.subscribe(storedRange(range), listener)
@@ -77,7 +88,32 @@ export class GossipKv implements Watchable<KvEntry> {
     this.#store = store
     this.#isSynced = false
     this.#changes.reset(this.#nextIndex())
-    for await (const { key } of store.watch()) this.#changes.record(key, this.#nextIndex())
+    this.#cache.clear()
+    for await (const { key } of store.watch()) {
+      const { floor } = this.#changes
+      this.#changes.record(key, this.#nextIndex())
+      // A new floor changes the index of other keys. A shortened key does not tell which key has changed.
+      if (this.#changes.floor !== floor || key.includes('\0')) this.#cache.clear()
+      else this.#cache.onChange(key)
+    }
+  }
+
+  #entriesIn(range: StrongRange): readonly KvEntry[] {
+    if (this.#store?.isClosed === true || !this.#isReportingChanges()) this.#cache.clear()
+    return this.#cache.read(range)
+  }
+
+  /** A store reports a change only once it is on disk. While the disk fails, the cache would miss the peers' writes. */
+  #isReportingChanges(): boolean {
+    const now = performance.now()
+    if (now - this.#writable.at > WRITABLE_CHECK_MS) this.#writable = { at: now, value: this.#mayWrite() }
+    return this.#writable.value
+  }
+
+  #entryOf({ key, value, flags, lockIndex, session, createIndex }: KvRecord): KvEntry {
+    const modifyIndex = this.#changes.indexOf({ key: storedKey(key) })
+    const created = Math.min(consulIndex(createIndex), modifyIndex)
+    return { key, value, flags, lockIndex, session, createIndex: created, modifyIndex }
   }
 
   async #synced(store: ReplicatedStore): Promise<void> {

@@ -5,8 +5,9 @@ import type { StrongRange } from 'hearsay/plugins'
 import { decodeValue, encodeValue, type KvValue } from './entry.ts'
 
 const MAX_STORED_KEY_BYTES = 512
-/** Matches the first 116 code points of a key. An overlong key is stored as this prefix plus a hash. */
-const HEAD = /^[^]{116}/u
+const HEAD_LENGTH = 116
+/** Matches the first code points of a key. An overlong key is stored as this prefix plus a hash. */
+const HEAD = new RegExp(`^[^]{${HEAD_LENGTH}}`, 'u')
 
 /**
  * Maps a KV key to its key in the gossip store. If `key` is too long or contains NUL, the result is a shortened key
@@ -45,14 +46,17 @@ export function* readRecords(store: ReplicatedStore | undefined, prefix: string,
   yield* flush()
 }
 
-type KvRecord = KvValue & { readonly key: string }
+/** A key and its value, as the gossip store has them. */
+export type KvRecord = KvValue & { readonly key: string }
 
 function decodeRecord(key: string, bytes: Uint8Array): KvRecord {
   const end = key.includes('\0') ? bytes.indexOf(0) : -1
   const fullKey = end < 0 ? key : Buffer.from(bytes.subarray(0, end)).toString()
-  return { ...decodeValue(bytes.subarray(end + 1)), key: storedKey(fullKey) === key ? fullKey : key }
+  return Object.assign(decodeValue(bytes.subarray(end + 1)), {
+    key: end >= 0 && storedKey(fullKey) === key ? fullKey : key,
+  })
 }
 
 function headOf(key: string): string {
-  return HEAD.exec(key)?.[0] ?? key
+  return key.length <= HEAD_LENGTH ? key : (HEAD.exec(key)?.[0] ?? key)
 }

@@ -1,10 +1,10 @@
 import { aclFilterHeader } from '../consul/acl.ts'
 import { isConsistentRead, requireRest, uint64Param } from '../consul/query.ts'
-import { SANDBOX_HEADERS } from '../consul/response-body.ts'
+import { CachedJson, SANDBOX_HEADERS } from '../consul/response-body.ts'
 import { ConsulError, type ConsulRequest, type ConsulResponse, type ConsulRoute } from '../consul/route.ts'
 import { blockingRead } from './blocking-read.ts'
 import { consulIndex, FENCING_HEADER } from './consul-index.ts'
-import { entryJson, keyProblem, type KvEntry } from './entry.ts'
+import { entryJson, entryText, keyProblem, type KvEntry } from './entry.ts'
 import { type KvTarget, requireStrong } from './kv-target.ts'
 import type { KvOperation } from './operations.ts'
 import { checkSessionId } from './session-routes.ts'
@@ -35,7 +35,8 @@ function get(target: KvTarget, request: ConsulRequest): Promise<ConsulResponse> 
   }
   const read = query.has('keys') ? target.strong?.kv.readKeys : undefined
   return blockingRead(target.blocking, request, [target.strong?.kv ?? target.gossip, range, read], (entries) => {
-    const visible = entries.filter(({ key }) => permissions.allows('kv', key, 'read'))
+    const mayReadAll = permissions.allows('kv', rest, 'read') // rules are prefixes
+    const visible = mayReadAll ? entries : entries.filter(({ key }) => permissions.allows('kv', key, 'read'))
     const headers = aclFilterHeader(visible.length < entries.length)
     const [first] = visible
     if (query.has('keys') && (first !== undefined || rest === '')) return { headers, json: listKeys(request, visible) }
@@ -43,8 +44,17 @@ function get(target: KvTarget, request: ConsulRequest): Promise<ConsulResponse> 
     if (query.has('raw') && !isTree) return { headers: SANDBOX_HEADERS, body: first.value }
     const isRenumbered = !isTree && consulIndex(first.modifyIndex) !== first.modifyIndex
     const fencing = isRenumbered && { [FENCING_HEADER]: String(first.modifyIndex) }
-    return { headers: { ...headers, ...fencing }, json: visible.map(entryJson) }
+    return { headers: { ...headers, ...fencing }, json: bodyOf(visible) }
   })
+}
+
+/** The response bodies of the listings that are in use. Requests that got the same array share one body. */
+const bodies = new WeakMap<readonly KvEntry[], CachedJson>()
+
+function bodyOf(entries: readonly KvEntry[]): CachedJson {
+  const render = (): CachedJson => new CachedJson(`[${entries.map((entry) => entry.text ?? entryText(entry)).join()}]`)
+  const isCheap = entries.length === 1 && (entries[0]?.text?.length ?? entries[0]?.value.length ?? 0) < 4096
+  return isCheap ? render() : bodies.getOrInsertComputed(entries, render)
 }
 
 /** Answers `?changed-since`, with which `hearsay kv export` brings values from several reads to one revision. */

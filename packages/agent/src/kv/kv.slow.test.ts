@@ -18,6 +18,7 @@ describe.each([
     for (const key of ['x/1', 'x/2/a', 'x%2F2%2Fb', 'y']) expect(await a.text(`PUT kv/${key}`, key)).toBe('true')
     await a.call('PUT kv/z?flags=18446744073709551615')
     expect(await a.text('GET kv/z')).toContain('"Flags":18446744073709551615,"Value":null')
+    expect(await a.text('GET kv/z?recurse&pretty')).toContain('"Flags": 18446744073709551615,')
     const raw = await a.call('GET kv/x/1?raw')
     expect([raw.text, raw.headers.get('content-security-policy')]).toEqual(['x/1', 'sandbox'])
     expect(await a.text('GET kv/x/?keys&separator=/')).toBe('["x/1","x/2/"]')
@@ -95,6 +96,10 @@ describe.each([
       expect((await a.call(request, undefined, secret)).status, request).toBe(403)
     const { text, headers } = await a.call('GET kv/?keys', undefined, secret)
     expect([text.trim(), headers.get('x-consul-results-filtered-by-acls')]).toEqual(['["app/x"]', 'true'])
+    for (const token of [undefined, secret, undefined]) {
+      const tree = await a.call('GET kv/?recurse', undefined, token) // a body is never shared with a lesser token
+      expect(tree.text.includes('"private"')).toBe(token === undefined)
+    }
     for (const request of ['GET kv/?keys', 'GET session/list'])
       expect((await a.call(request, undefined, '')).status, request).toBe(403)
   })
