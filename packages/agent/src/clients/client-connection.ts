@@ -4,7 +4,7 @@ import type { Logger } from 'hearsay'
 import { formatIp, isLoopback, parseIp, WarningRateLimiter } from 'hearsay-common'
 import { type Slot, SocketBudget } from 'hearsay-common/io'
 import { socketShare } from 'hearsay-common/node'
-import { onAccepted, QUICK, TOKEN_CLIENT, takeTurn } from './turns.ts'
+import { mayRunNow, onAccepted, QUICK, TOKEN_CLIENT, takeTurn } from './turns.ts'
 
 const MIB = 2 ** 20
 /** The number of input bytes that are parsed before other clients get a turn. */
@@ -109,7 +109,7 @@ export class ClientConnection {
 
   /** Waits until the scheduler lets this client run. Returns whether the connection is still open. */
   async takeTurn(isQuick = false): Promise<boolean> {
-    await takeTurn(isQuick && !this.isAuthenticated ? QUICK : this.client, this.#closed.signal)
+    if (!mayRunNow()) await takeTurn(isQuick && !this.isAuthenticated ? QUICK : this.client, this.#closed.signal)
     return !this.#socket.destroyed
   }
 
@@ -121,7 +121,7 @@ export class ClientConnection {
 
   /** Counts the socket's unsent bytes against the client's memory budget. */
   chargeOutput(): void {
-    if (this.#isSharing) return
+    if (this.#isSharing || this.#outputBytes === this.#socket.writableLength) return
     this.#outputBytes = this.#socket.writableLength
     this.#charge()
   }
@@ -174,6 +174,11 @@ export class ClientConnection {
     }
     socket._read = (size) => (pieces.length > 0 ? void deliver() : read(size))
     socket.push = (chunk: Buffer | null): boolean => {
+      if (chunk !== null && chunk.length <= PIECE_BYTES && pieces.length === 0 && mayRunNow()) {
+        this.#inputBytes += chunk.length
+        this.#charge()
+        return !socket.destroyed && push(chunk)
+      }
       if (chunk === null) pieces.push(null)
       else for (let at = 0; at < chunk.length; at += PIECE_BYTES) pieces.push(chunk.subarray(at, at + PIECE_BYTES))
       this.#undeliveredBytes += chunk?.length ?? 0

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { type AddressInfo, connect, createServer } from 'node:net'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { ClientConnection } from './client-connection.ts'
-import { SLICE_MS, takeTurn } from './turns.ts'
+import { mayRunNow, SLICE_MS, takeTurn } from './turns.ts'
 
 it('accepts waiting connections before it runs more requests', async () => {
   let now = 0
@@ -28,4 +28,19 @@ it('accepts waiting connections before it runs more requests', async () => {
   }
   await Promise.all([request(), request()])
   expect(turns).toBeLessThan(35)
+})
+
+it('lets requests skip the queue only briefly, and never while a client waits', async () => {
+  let now = 0
+  vi.spyOn(performance, 'now').mockImplementation(() => now)
+  onTestFinished(() => void vi.restoreAllMocks())
+  await vi.waitUntil(mayRunNow)
+  expect(mayRunNow()).toBe(true)
+  now += SLICE_MS
+  expect(mayRunNow()).toBe(false)
+  await new Promise(setImmediate)
+  expect(mayRunNow()).toBe(true)
+  const turn = takeTurn('client')
+  expect(mayRunNow()).toBe(false)
+  await turn
 })

@@ -7,6 +7,8 @@ export const TOKEN_CLIENT = ' token '
 
 /** How long client requests may run before they yield to the event loop. */
 export const SLICE_MS = 5
+/** While no client waits, how long requests may run without a queue in one iteration of the event loop. */
+const UNQUEUED_MS = 1
 /** The maximum number of client queues. Once it is reached, new client addresses share one queue. */
 const MAX_QUEUES = 64
 /** An event loop iteration that takes less time than this counts as idle. */
@@ -29,10 +31,24 @@ const queues = new Map<string, Queue>()
 let fairShareMs = 0
 let isRunning = false
 let hasAccepted = false
+/** When the first request ran without a queue in this iteration of the event loop. */
+let unqueuedSince: number | undefined
 
 /** Reports that a listener has accepted a connection, so that more may be waiting. */
 export function onAccepted(): void {
   hasAccepted = true
+}
+
+/**
+ * Returns whether a client may run at once, without {@link takeTurn}. That is so while no other client waits, and
+ * requests have used little of this iteration of the event loop.
+ */
+export function mayRunNow(): boolean {
+  if (isRunning) return false
+  if (unqueuedSince !== undefined) return performance.now() - unqueuedSince < UNQUEUED_MS
+  unqueuedSince = performance.now()
+  setImmediate(() => (unqueuedSince = undefined))
+  return true
 }
 
 /**

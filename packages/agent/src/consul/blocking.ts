@@ -1,4 +1,4 @@
-import { takeTurn } from '../clients/turns.ts'
+import { mayRunNow, takeTurn } from '../clients/turns.ts'
 import { TurnQueue } from '../turn-queue.ts'
 import { durationParam, indexParam, isConsistentRead } from './query.ts'
 import { ConsulError, type ConsulRequest, type ConsulResponse } from './route.ts'
@@ -61,7 +61,8 @@ export class BlockingQueries {
   ): Promise<ConsulResponse> {
     const consistency = isConsistentRead(request) ? 'consistent' : 'stale'
     waitParam(request)
-    durationParam(request, 'max_stale', `Invalid max_stale value "${request.query.get('max_stale')}"`)
+    if (request.query.has('max_stale'))
+      durationParam(request, 'max_stale', `Invalid max_stale value "${request.query.get('max_stale')}"`)
     const seen = Number(indexParam(request))
     const index = async (): Promise<number> => Math.max(1, await source.index())
     if (seen > 0) await this.wait(request, async () => (await index()) !== seen, source.subscribe)
@@ -73,9 +74,8 @@ export class BlockingQueries {
       'X-Consul-KnownLeader': String(isConnected),
       'X-Consul-LastContact': String(Math.round(lastContactMs)),
       'X-Consul-Effective-Consistency': consistency,
-      ...response.headers,
     }
-    return { ...response, headers }
+    return Object.assign({}, response, { headers: Object.assign(headers, response.headers) }) // faster than spreads
   }
 
   /**
@@ -106,7 +106,7 @@ export class BlockingQueries {
     try {
       while (!state.isOver && !(await hasChanged())) {
         if (!state.isDirty && !state.isOver) await this.#park((resolve) => (resume = resolve))
-        await takeTurn(request.client, signal)
+        if (!mayRunNow()) await takeTurn(request.client, signal)
         state.isDirty = false
       }
       if (signal.reason instanceof ConsulError) throw signal.reason // no client would read the response

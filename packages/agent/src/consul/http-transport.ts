@@ -26,6 +26,8 @@ const MAX_CHUNKS = 256
 const DISCONNECTED = new ConsulError(499, 'The client has disconnected')
 const SHUTDOWN_GRACE_MS = 1000
 const MIN_GZIP_BYTES = 1024
+/** A body of at most this size is copied behind the head, and both are written at once. */
+const MAX_COPIED_BYTES = 4096
 const NO_BODY = Buffer.alloc(0)
 /** Matches the reads that have no effect, and whose status code reveals nothing about the catalog. */
 const HARMLESS_READ =
@@ -106,7 +108,7 @@ export class HttpTransport {
       if (problem !== undefined) throw new ConsulError(403, `Permission denied: ${problem}`)
       const body = hasBody ? await readBody(request, routeOf(match, method)) : NO_BODY
       const call = { method, url, headers, body, isLoopback, client, permissions, signal }
-      result = forCheck(check, await this.#router.dispatch(call, match))
+      result = forCheck(check, await this.#router.dispatch(call, match, query))
     } catch (error) {
       result = errorResponse(error)
       if (hasBody) discardBody(request)
@@ -188,7 +190,7 @@ async function send(
   const { status = 200 } = result
   let { body, type } = responseBody(result, isPretty)
   const headers: OutgoingHttpHeaders = { ...result.headers }
-  if (type !== undefined && !Object.keys(headers).some((name) => /^content-type$/i.test(name)))
+  if (type !== undefined && !Object.keys(headers).some((name) => name.length === 12 && /^content-type$/i.test(name)))
     headers['Content-Type'] = type
   if (!(body instanceof Uint8Array)) {
     const stream = body
@@ -197,7 +199,8 @@ async function send(
     return void stream.once('error', () => response.destroy()).pipe(response)
   }
   if (response.destroyed) return
-  response.once('close', ClientConnection.of(response.req.socket).chargeSharedOutput(body))
+  if (body.length > MAX_COPIED_BYTES)
+    response.once('close', ClientConnection.of(response.req.socket).chargeSharedOutput(body))
   if (mayCompress && body.length > MIN_GZIP_BYTES) {
     const pending = compressed.get(body) ?? gzip(body)
     compressed.set(body, pending)
@@ -205,7 +208,9 @@ async function send(
     Object.assign(headers, { 'Content-Encoding': 'gzip', Vary: 'Accept-Encoding' })
   }
   headers['Content-Length'] = body.length
-  response.writeHead(status, headers).end(body)
+  response.writeHead(status, headers)
+  if (body.length <= MAX_COPIED_BYTES && body instanceof Buffer) response.end(body.toString('latin1'), 'latin1')
+  else response.end(body)
   if (response.writableLength === 0 || response.destroyed) return
   const timer = setTimeout(() => response.destroy(), TRANSFER_TIMEOUT_MS).unref()
   response.once('close', () => clearTimeout(timer))

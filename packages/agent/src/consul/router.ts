@@ -81,13 +81,17 @@ export class ConsulRouter {
   }
 
   /** Handles a request. It never rejects: an error becomes a response. */
-  async dispatch(call: ConsulCall, match: RouteMatch | undefined = this.match(call.url)): Promise<ConsulResponse> {
+  async dispatch(
+    call: ConsulCall,
+    match: RouteMatch | undefined = this.match(call.url),
+    query: URLSearchParams = queryOf(call.url),
+  ): Promise<ConsulResponse> {
     try {
       if (match === undefined) throw new ConsulError(404, 'Invalid URL path: not a recognized HTTP API endpoint')
       const route = routeOf(match, call.method)
       if (route === undefined) return describeMethods(match, call.method)
       checkBodySize(route, call.body.length)
-      const request = toRequest(call, match.rest)
+      const request = toRequest(call, match.rest, query)
       checkRequestScope(request)
       const datacenter = route.isForwarded === true ? request.query.get('dc') : null
       const isLocal = !datacenter || datacenter.toLowerCase() === this.#datacenter
@@ -131,12 +135,12 @@ function describeMethods({ routes }: RouteMatch, method: string): ConsulResponse
   return method === 'OPTIONS' ? { headers } : { status: 405, headers, body: `method ${method} not allowed` }
 }
 
-function toRequest(call: ConsulCall, encodedRest: string): ConsulRequest {
-  const query = queryOf(call.url)
+function toRequest(call: ConsulCall, encodedRest: string, query: URLSearchParams): ConsulRequest {
   const datacenter = query.get('datacenter') // Consul prefers it to ?dc
   if (datacenter) query.set('dc', datacenter)
-  query.delete('datacenter')
-  return { ...call, rest: decode(encodedRest), query }
+  if (datacenter !== null) query.delete('datacenter')
+  const { method, url, headers, body, isLoopback, client, permissions, signal } = call // much faster than a spread
+  return { method, url, headers, body, isLoopback, client, permissions, signal, rest: decode(encodedRest), query }
 }
 
 function decode(text: string): string {

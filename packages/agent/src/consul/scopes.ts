@@ -31,8 +31,9 @@ const FIELDS: ReadonlyMap<string, Scope> = new Map([
 
 /** @throws ConsulError 400 if a parameter or a header selects data that hearsay does not have, such as a namespace. */
 export function checkRequestScope({ query, headers }: Pick<ConsulRequest, 'query' | 'headers'>): void {
-  for (const [name, value] of query) refuse(problemOf(PARAMETERS.get(name), `?${name}`, value))
-  for (const [name, scope] of HEADERS) refuse(problemOf(scope, `the header ${name}`, headers[name]))
+  if (query.size > 0) for (const [name, value] of query) refuse(problemOf(PARAMETERS.get(name), `?${name}`, value))
+  for (const [name, scope] of HEADERS)
+    if (name in headers) refuse(problemOf(scope, `the header ${name}`, headers[name]))
 }
 
 /** Like {@link checkRequestScope}, for the fields of a JSON object. */
