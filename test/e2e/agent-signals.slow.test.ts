@@ -31,7 +31,7 @@ const HOOKS = `
     }
     syncBuiltinESMExports()
   }
-  const hook = \`export const resolve = (id, context, next) => (id === 'commander' && (\${pause})(), next(id, context))\`
+  const hook = \`export const resolve = (id, context, next) => (id.includes('chunk-cli-') && (\${pause})(), next(id, context))\`
   const { PAUSE_AT } = process.env
   if (PAUSE_AT === 'loading') register('data:text/javascript,' + encodeURIComponent(hook))
   if (PAUSE_AT === 'configuring') pauseAfter(fs, 'readFileSync', 'hearsay.json', 1)

@@ -49,6 +49,34 @@ const ASCII_ONLY = {
   },
 }
 
+/**
+ * An `import` of a built-in module reads all of its exports, which loads the lazy ones: `node:http` then loads all of
+ * undici. This reads only the exports that are used. Each line stays in its place, so the source maps remain valid.
+ */
+const LAZY_BUILTINS = {
+  name: 'lazy-builtins',
+  generateBundle(_options, files) {
+    const rewrite = (_line, whole, names, id) => {
+      const bindings = [whole, names?.replaceAll(' as ', ': ')].filter(Boolean)
+      return `const ${bindings.map((binding) => `${binding} = globalThis.process.getBuiltinModule(${id})`).join(', ')};`
+    }
+    for (const file of Object.values(files))
+      if (file.type === 'chunk')
+        file.code = file.code.replace(/^import ([\w$]+)?(?:, )?(\{.*\})? from ("node:[\w/]+");$/gm, rewrite)
+  },
+}
+
+/** Bundled into the agent, because every command loads them. */
+const COMMAND_PACKAGES = ['commander', 'picocolors']
+/**
+ * What nearly every command of the agent loads. Each group, with what it imports, becomes one file, because a file takes
+ * longer to find and link than to compile. The first group is also part of the library, and is loaded before the others.
+ */
+const COMMAND_CHUNKS = Object.entries({
+  base: /agent.src.(?:log.log-output|access.token(?:s|-files)|default-address|json-lines|version|cli.termination-signals)\.ts$|common.src.(?:text|parse)\.ts$/,
+  cli: /agent.src.cli.(?:program|command-context|consul-options|print-or-watch|numbers|output.describe)\.ts$/,
+}).map(([name, test], i) => ({ name, test, priority: 2 - i }))
+
 const TARGETS = {
   /** The four packages, as they are published. */
   packages: {
@@ -103,7 +131,7 @@ async function buildPackages(sources) {
   guardPeer(esm, cjs, { entry: 'express-session', peer: 'express-session', name: 'SessionStore' })
   guardPeer(esm, cjs, { entry: 'rate-limiter-flexible', peer: 'rate-limiter-flexible', name: 'RateLimiterHearsay' })
   await buildLibrary('extras', 'hearsay-extras', [PROTOBUF_WIRE], sources)
-  await buildProgram('agent', 'hearsay-agent', sources)
+  await buildProgram('agent', 'hearsay-agent', sources, COMMAND_PACKAGES, COMMAND_CHUNKS)
   await buildProgram('lab', 'hearsay-lab', sources)
   await buildWeb()
 }
@@ -145,11 +173,11 @@ function writeNotices(folder, packageName, bundled) {
     /^(?:\/\/.*\n)+/.exec(read('@bufbuild/protobuf/dist/esm/wire', name))[0].replace(/^\/\/ ?/gm, '')
   const terms = {
     [PROTOBUF_WIRE]: ['binary-encoding.js', 'varint.js'].map(header).join('\n'),
-    [HASHES]: read(HASHES, 'LICENSE'),
     [VALIBOT]: read(VALIBOT, 'LICENSE.md'),
   }
   const notices = bundled.map(
-    (name) => `${packageName} includes code from ${name}, under these terms.\n\n${terms[name]}`,
+    (name) =>
+      `${packageName} includes code from ${name}, under these terms.\n\n${terms[name] ?? read(name, 'LICENSE')}`,
   )
   writeFileSync(at('packages', folder, 'dist/THIRD_PARTY_NOTICES.txt'), notices.join('\n'))
 }
@@ -180,22 +208,28 @@ ${name
 }
 
 /** Builds a package that has a binary. Each `*-worker.ts` becomes a file of its own, for `new Worker()`. */
-async function buildProgram(folder, packageName, sources) {
+async function buildProgram(folder, packageName, sources, packages = [], groups = []) {
   const dir = at('packages', folder, 'dist')
   const entries = entriesOf(packageName)
   const workers = sources
     .filter((file) => file.startsWith(`packages/${folder}/`) && file.endsWith('-worker.ts'))
     .map((file) => [basename(file, '.ts'), at(file)])
   const main = at('packages', folder, 'src/cli/main.ts')
-  await bundle(packageName, { ...entries, ...Object.fromEntries(workers), main }, { dir, format: 'esm' })
+  await bundle(
+    packageName,
+    { ...entries, ...Object.fromEntries(workers), main },
+    { dir, format: 'esm', codeSplitting: { groups } },
+    { packages, plugins: [LAZY_BUILTINS] },
+  )
   chmodSync(join(dir, 'main.js'), 0o755)
-  writeNotices(folder, packageName, [VALIBOT])
+  writeNotices(folder, packageName, [VALIBOT, ...packages])
   copyDeclarations(entries, dir)
 }
 
 /** Bundles our own code; other dependencies stay imports. Source maps refer to `src/`, which is published too. */
-async function bundle(packageName, input, output) {
-  const isBundled = (id) => [PROTOBUF_WIRE, VALIBOT].includes(id) || id.startsWith(HASHES) || id.startsWith(COMMON)
+async function bundle(packageName, input, output, { packages = [], plugins = [] } = {}) {
+  const isBundled = (id) =>
+    [PROTOBUF_WIRE, VALIBOT, ...packages].includes(id) || id.startsWith(HASHES) || id.startsWith(COMMON)
   const resolveId = (id, importer = '') => {
     if (id.startsWith(COMMON)) return EXPORTS[id]
     const isErrorClasses = packageName !== 'hearsay' && join(dirname(importer), id) === ERROR_CLASSES
@@ -214,7 +248,7 @@ async function bundle(packageName, input, output) {
       ...(output.format === 'cjs' && {
         transform: { target: TARGET, define: { 'import.meta.resolve': 'undefined' } },
       }),
-      plugins: [{ name: COMMON, resolveId, load }, ASCII_ONLY],
+      plugins: [{ name: COMMON, resolveId, load }, ASCII_ONLY, ...plugins],
       experimental: { attachDebugInfo: 'none' },
     },
     { chunkFileNames: 'chunk-[name]-[hash].js', sourcemapExcludeSources: true, comments: { jsdoc: false }, ...output },

@@ -3,7 +3,6 @@ import { constants, type Stats } from 'node:fs'
 import { lstat, mkdir, open, readdir, readlink, rm, stat, writeFile } from 'node:fs/promises'
 import { homedir, hostname } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
-import { errorMessage } from 'hearsay-common'
 
 /** The file in which a running agent keeps its generated token. */
 export interface TokenFile {
@@ -46,7 +45,7 @@ export async function writeTokenFile(token: string, configured: string | undefin
       problems.push(error)
     }
   }
-  throw new Error(problems.map(errorMessage).join('; '), { cause: problems.at(-1) })
+  throw new Error(problems.map((problem) => (problem as Error).message).join('; '), { cause: problems.at(-1) })
 }
 
 /** Returns the first usable token directory. Only this user can write to it. */

@@ -31,6 +31,7 @@ import type {
   RestoreLine,
   RevokeResponse,
   QueryResponseLine,
+  ServicesResponse,
   SessionResponse,
   SilencesResponse,
   RotationLine,
@@ -165,6 +166,10 @@ export class AgentClient {
 
   members(signal?: AbortSignal): Promise<MembersResponse> {
     return this.#request('GET', 'members', undefined, signal)
+  }
+
+  services(): Promise<ServicesResponse> {
+    return this.#request('GET', 'services')
   }
 
   info(signal?: AbortSignal): Promise<InfoResponse> {

@@ -1,7 +1,7 @@
 import { Agent, type IncomingMessage, request } from 'node:http'
 import { connect, type NetConnectOpts, type Socket } from 'node:net'
 import { pipeline } from 'node:stream/promises'
-import { errorMessage, escapeForTerminal, parseSecret } from 'hearsay-common'
+import { escapeForTerminal, parseSecret } from 'hearsay-common'
 import { readTokenFile } from '../access/token-files.ts'
 import { channelOf, isOneOf, randomToken, tokenProof } from '../access/tokens.ts'
 import type { ErrorResponse } from '../index.ts'
@@ -190,7 +190,7 @@ async function readConfiguredToken(path: string): Promise<string> {
   } catch (cause) {
     throw new CliError(
       EXIT.usage,
-      `HEARSAY_TOKEN_FILE or CONSUL_HTTP_TOKEN_FILE cannot be read: ${errorMessage(cause)}`,
+      `HEARSAY_TOKEN_FILE or CONSUL_HTTP_TOKEN_FILE cannot be read: ${(cause as Error).message}`,
       { cause },
     )
   }

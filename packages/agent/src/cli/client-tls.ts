@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs'
 import { isIP, type NetConnectOpts, type Socket, type TcpNetConnectOpts } from 'node:net'
 import { join } from 'node:path'
 import type { TLSSocket } from 'node:tls'
-import { errorMessage, escapeForTerminal } from 'hearsay-common'
+import { escapeForTerminal } from 'hearsay-common'
 import { booleanVariable } from './boolean-variable.ts'
 import { CliError, EXIT } from './exit-codes.ts'
 
@@ -24,7 +24,7 @@ export const TLS_OPTIONS = [
 export async function tlsConnector(options: ClientTls): Promise<(target: NetConnectOpts) => Socket> {
   const { checkServerIdentity, connect } = await import('node:tls')
   const files = await readFiles(options).catch((cause: unknown) => {
-    throw new CliError(EXIT.usage, `cannot use HTTPS: ${errorMessage(cause)}`, { cause })
+    throw new CliError(EXIT.usage, `cannot use HTTPS: ${(cause as Error).message}`, { cause })
   })
   const rejectUnauthorized = booleanVariable('CONSUL_HTTP_SSL_VERIFY') ?? true
   return (target) => {

@@ -1,7 +1,7 @@
 import { closeSync, fstatSync, openSync } from 'node:fs'
 import { devNull } from 'node:os'
 import { isatty } from 'node:tty'
-import { type Command, CommanderError } from 'commander'
+import type { Command, CommanderError } from 'commander'
 import { LogOutput } from '../log/log-output.ts'
 import { CliError, EXIT } from './exit-codes.ts'
 
@@ -62,8 +62,9 @@ function withoutValue(message: string): string {
 
 /** Prints an error to standard error and returns its exit code. */
 function reportError(programName: string, error: unknown): number {
-  // Commander has already printed its own errors.
-  if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.ok : EXIT.usage
+  // Commander has already printed its own errors. They can come from the lab's copy of it, so `instanceof` would fail.
+  const { code, exitCode } = (error ?? {}) as Partial<CommanderError>
+  if (String(code).startsWith('commander.')) return exitCode === 0 ? EXIT.ok : EXIT.usage
   const output = LogOutput.current ?? process.stderr
   if (error instanceof CliError) {
     output.write(`${programName}: ${error.message}\n`)

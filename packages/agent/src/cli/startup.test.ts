@@ -1,7 +1,9 @@
+import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
+import { HEARSAY } from '../../../../test/support/project.ts'
 
 const CLI = dirname(fileURLToPath(import.meta.url))
 const COMMANDS = [
@@ -31,6 +33,26 @@ describe('the startup of the CLI', () => {
     expect(COMMANDS).toContain('members')
     expect(files.filter((file) => file.startsWith(join(CLI, 'commands')))).toEqual([])
     expect(packages).toEqual(['commander'])
+  })
+
+  it.each([
+    ['members', 7],
+    ['kv get', 15],
+  ])('loads few files for "%s", and no unused part of Node.js', (command, maxFiles) => {
+    const hook = `const files = []
+      process.getBuiltinModule('module').registerHooks({ load: (url, context, next) => (files.push(url), next(url, context)) })
+      process.on('exit', () => console.error(JSON.stringify([files, process.moduleLoadList.join()])))`
+    const args = [
+      '--import',
+      `data:text/javascript,${encodeURIComponent(hook)}`,
+      HEARSAY,
+      ...command.split(' '),
+      '--help',
+    ]
+    const [files, builtins] = JSON.parse(String(spawnSync(process.execPath, args).stderr)) as [string[], string]
+    expect(files.filter((url) => !url.includes('/agent/dist/'))).toEqual([])
+    expect(files.length).toBeLessThanOrEqual(maxFiles)
+    expect(builtins).not.toMatch(/undici|http2/)
   })
 
   it.each(COMMANDS)('loads neither the library nor a heavy package for "%s"', (command) => {

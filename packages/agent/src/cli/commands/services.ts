@@ -4,6 +4,7 @@ import type { AgentClient } from '../agent-client.ts'
 import { fetchInstances, HEALTH_STATUSES } from '../catalog/catalog-client.ts'
 import { addCatalogOptions, type CatalogOptions } from '../catalog/catalog-options.ts'
 import { createContext } from '../command-context.ts'
+import { CliError, EXIT } from '../exit-codes.ts'
 import { examples } from '../help.ts'
 import { colorStatus } from '../output/describe.ts'
 import { printOrWatch } from '../print-or-watch.ts'
@@ -26,7 +27,7 @@ export function servicesCommand(): Command {
 function run(options: CatalogOptions): Promise<void> {
   const { client, output } = createContext(options)
   return printOrWatch(output, options, async (out) => {
-    const services = await fetchServices(client, options.dc)
+    const services = (options.dc ? undefined : await fetchCounts(client)) ?? (await fetchServices(client, options.dc))
     if (out.mode === 'json') return out.json({ schema: 1, services })
     const rows = services.map(({ name, instances, passing, warning, critical, tags }) =>
       [name, instances, passing, warning, critical, tags.join(', ')].map(String),
@@ -36,6 +37,28 @@ function run(options: CatalogOptions): Promise<void> {
       return status === undefined || text === '0' ? text : colorStatus(status, text)
     })
   })
+}
+
+/**
+ * Asks the agent to count, in one request. Returns undefined if the Consul-compatible API must be asked instead: only
+ * that API accepts a token with rules, and waits for the catalog.
+ */
+async function fetchCounts(client: AgentClient): Promise<ServiceLine[] | undefined> {
+  const response = await client.services().catch((error: unknown) => {
+    if (error instanceof CliError && error.exitCode === EXIT.timeout) throw error
+    return undefined // any other lasting error recurs, and is reported then
+  })
+  if (response?.isReady !== true) return undefined
+  return response.services
+    .map(({ name, passing, warning, critical, tags }) => ({
+      name,
+      instances: passing + warning + critical,
+      passing,
+      warning,
+      critical,
+      tags,
+    }))
+    .sort((a, b) => (a.name < b.name ? -1 : 1))
 }
 
 async function fetchServices(client: AgentClient, dc: string | undefined): Promise<ServiceLine[]> {

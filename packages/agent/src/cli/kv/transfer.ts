@@ -1,6 +1,6 @@
 import { fchmodSync, fstatSync } from 'node:fs'
 import { Command } from 'commander'
-import { errorMessage, formatValue, parseJson, plural } from 'hearsay-common'
+import { formatValue, parseJson, plural } from 'hearsay-common'
 import { DEFAULT_MAX_BODY_BYTES } from '../../consul/route.ts'
 import { keyProblem } from '../../kv/entry.ts'
 import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
@@ -42,7 +42,7 @@ function protectOutputFile(): void {
     const stats = fstatSync(1)
     if (stats.isFile() && stats.size === 0 && (stats.mode & 0o004) !== 0) fchmodSync(1, 0o600)
   } catch (error) {
-    process.stderr.write(`warning: other users may be able to read the export: ${errorMessage(error)}\n`)
+    process.stderr.write(`warning: other users may be able to read the export: ${(error as Error).message}\n`)
   }
 }
 
@@ -51,12 +51,15 @@ async function importKeys(data: string | undefined, options: ClientOptions): Pro
     throw new CliError(EXIT.usage, 'name the file to import, or pipe it to standard input')
   const { client, output } = createContext(options)
   const items = await readExport(data ?? '-').catch((cause: unknown) => {
-    throw new CliError(EXIT.usage, `nothing was imported: ${errorMessage(cause)}`, { cause })
+    throw new CliError(EXIT.usage, `nothing was imported: ${(cause as Error).message}`, { cause })
   })
   for (const [done, { key, flags, body }] of items.entries())
     await client.consul(kvPath(key), { method: 'PUT', query: { flags }, body }).catch((cause: unknown) => {
       const exitCode = done === 0 && cause instanceof CliError ? cause.exitCode : EXIT.partial
-      throw new CliError(exitCode, `imported ${done} of ${items.length} keys, then "${key}": ${errorMessage(cause)}`)
+      throw new CliError(
+        exitCode,
+        `imported ${done} of ${items.length} keys, then "${key}": ${(cause as Error).message}`,
+      )
     })
   if (output.mode === 'json') output.json({ imported: items.length })
   else output.line(`imported ${plural(items.length, 'key')}`)
@@ -80,7 +83,7 @@ async function readExport(data: string): Promise<Item[]> {
     try {
       return readItem(item)
     } catch (cause) {
-      throw new Error(`item ${index}: ${errorMessage(cause)}`, { cause })
+      throw new Error(`item ${index}: ${(cause as Error).message}`, { cause })
     }
   })
 }
