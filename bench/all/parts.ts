@@ -10,4 +10,9 @@ export const PARTS: Readonly<Record<string, () => Promise<{ readonly part: Part 
   'agent-kv': () => import('../agent/kv-part.ts'),
   'agent-catalog': () => import('../agent/catalog-part.ts'),
   'agent-process': () => import('../agent/process-part.ts'),
+  store: async () => ({ part: (await import('../store/store-parts.ts')).store }),
+  'durable-store': async () => ({ part: (await import('../store/store-parts.ts')).durableStore }),
+  'stored-map': async () => ({ part: (await import('../store/store-parts.ts')).storedMap }),
+  topics: () => import('../topics/topics-part.ts'),
+  crdt: () => import('../crdt/crdt-part.ts'),
 }

@@ -50,7 +50,7 @@ export const SHARDS: Readonly<Record<string, Shard>> = {
   speed: shard(1, 'versus-brokers idle-cost population scale'),
   scaling: shard(
     1,
-    'scaling-map scaling-adapters scaling-express scaling-node scaling-rpc scaling-agent-kv scaling-agent-catalog scaling-agent-process',
+    'scaling-map scaling-adapters scaling-express scaling-node scaling-rpc scaling-agent-kv scaling-agent-catalog scaling-agent-process scaling-store scaling-durable-store scaling-stored-map scaling-topics scaling-crdt',
   ),
   rivals: shard(1, 'packet-path versus-gossipsub versus-serf'), // these fail on a busy machine
   'papers-epidemics': shard(1, 'experiments-epidemics'),

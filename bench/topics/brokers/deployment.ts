@@ -8,7 +8,7 @@ import { findPeer, type PeerProgram } from '../../../test/support/peers.ts'
 import { waitUntil } from '../../../test/support/wait-until.ts'
 import { DELAY_MS, HOSTS } from '../../support/delayed-link.ts'
 import { ForkedProcess } from '../../support/forked-process.ts'
-import { cpuSeconds } from '../../support/process-cost.ts'
+import { cpuMicrosecondsOf } from '../../support/process-cost.ts'
 import type { Channel, Command, Load, Status } from './client-process.ts'
 import type { ClientName, Endpoint } from './clients.ts'
 
@@ -82,17 +82,20 @@ export class Deployment implements AsyncDisposable {
     const expected = messages * publishers.flatMap((from) => subscribers.filter((to) => to !== from)).length
     const before = await this.#totals()
     const command = { type: 'publish', channel, load, messages } as const
-    await Promise.all(this.#processes.filter((_, i) => publishers.includes(i)).map((child) => child.request(command)))
     let after = before
     let latencies: number[] = []
-    await waitUntil(`${this.name} has delivered ${expected} messages`, async () => {
-      after = await this.#totals()
-      latencies = latencies.concat(after.latencies)
-      return after.deliveries - before.deliveries >= expected
+    const brokerCpu = await cpuMicrosecondsOf(this.#server === undefined ? [] : [this.#server], async () => {
+      await Promise.all(this.#processes.filter((_, i) => publishers.includes(i)).map((child) => child.request(command)))
+      await waitUntil(`${this.name} has delivered ${expected} messages`, async () => {
+        after = await this.#totals()
+        latencies = latencies.concat(after.latencies)
+        return after.deliveries - before.deliveries >= expected
+      })
     })
     if (after.outOfOrder > 0 || after.deliveries - before.deliveries > expected)
       throw new Error(`${this.name} has repeated a message, or delivered one out of order`)
-    return { cpu: (after.cpu - before.cpu) / expected, p50: quantile(latencies, 0.5), p99: quantile(latencies, 0.99) }
+    const cpu = (after.cpu - before.cpu + brokerCpu) / expected
+    return { cpu, p50: quantile(latencies, 0.5), p99: quantile(latencies, 0.99) }
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -120,7 +123,7 @@ export class Deployment implements AsyncDisposable {
     const all = await Promise.all(this.#processes.map((child) => child.request({ type: 'status' })))
     const sum = (key: 'cpu' | 'deliveries' | 'outOfOrder'): number => all.reduce((total, one) => total + one[key], 0)
     return {
-      cpu: sum('cpu') + (this.#server === undefined ? 0 : 1e6 * cpuSeconds(this.#server.pid)),
+      cpu: sum('cpu'),
       deliveries: sum('deliveries'),
       outOfOrder: sum('outOfOrder'),
       latencies: all.flatMap(({ latencies }) => latencies),

@@ -116,7 +116,7 @@ const operations: Operations = {
     let dueAt = performance.now()
     for (let i = 0; i < events; i++) {
       dueAt += (2000 * Math.random()) / perSecond
-      if (dueAt > performance.now()) await sleep(dueAt - performance.now())
+      if (dueAt > performance.now()) await sleep(Math.max(1, dueAt - performance.now()))
       io.emit('tick', { from, at: Number(process.hrtime.bigint()), text })
     }
   },
