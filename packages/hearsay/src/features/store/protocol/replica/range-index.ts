@@ -2,6 +2,7 @@ import { hashText } from 'hearsay-common'
 import { invariant } from '../../../../core/invariant.ts'
 import { FIRST_KEY, isBelow, type KeyRange } from './keys.ts'
 import { type EncodedRecord, hasValue } from './record.ts'
+import { SortedKeys } from './sorted-keys.ts'
 
 /** Summarizes a set of records. Equal sets have equal fingerprints. */
 export interface Fingerprint {
@@ -93,6 +94,8 @@ const MAX_SEGMENT_RECORDS = 512
 export class RangeIndex {
   readonly #host: RangeIndexHost
   #segments = [new Segment(FIRST_KEY)]
+  /** The start of each segment but the first. */
+  readonly #bounds = new SortedKeys()
   /** The first key that has not been indexed yet. Empty once all keys are indexed. */
   #loadedTo = FIRST_KEY
   /** No key in the index sorts after this key. */
@@ -122,8 +125,7 @@ export class RangeIndex {
         return
       }
       left -= record.bytes.length + 128
-      this.#append(this.#segments, record)
-      this.#lastKey = record.key
+      this.#appendLast(record)
       visit(record)
     }
     this.#loadedTo = ''
@@ -135,10 +137,7 @@ export class RangeIndex {
    */
   update(key: string, before: EncodedRecord | undefined, after: EncodedRecord | undefined): void {
     if (!isBelow(key, this.#loadedTo)) return
-    if (key > this.#lastKey && after !== undefined) {
-      this.#lastKey = key
-      return this.#append(this.#segments, after)
-    }
+    if (key > this.#lastKey && after !== undefined) return this.#appendLast(after)
     const index = this.#indexOf(key)
     const segment = this.#segments[index] as Segment
     if (before !== undefined) segment.remove(before)
@@ -242,14 +241,7 @@ export class RangeIndex {
 
   /** Returns the index of the segment that contains a key. */
   #indexOf(key: string): number {
-    let low = 0
-    let high = this.#segments.length - 1
-    while (low < high) {
-      const middle = (low + high + 1) >>> 1
-      if ((this.#segments[middle] as Segment).from <= key) low = middle
-      else high = middle - 1
-    }
-    return low
+    return this.#bounds.floor(key) + 1
   }
 
   /**
@@ -281,8 +273,17 @@ export class RangeIndex {
     const range = this.#rangeOf(index)
     const segments = [new Segment(range.from)]
     for (const record of this.#host.scan(range)) this.#append(segments, record)
+    for (let i = 1; i < segments.length; i++) this.#bounds.insert(index + i - 1, (segments[i] as Segment).from)
     if (segments.length < 1000) this.#segments.splice(index, 1, ...segments)
     else this.#segments = [...this.#segments.slice(0, index), ...segments, ...this.#segments.slice(index + 1)]
+  }
+
+  /** Adds a record whose key is higher than all keys in the index. */
+  #appendLast(record: EncodedRecord): void {
+    const { length } = this.#segments
+    this.#lastKey = record.key
+    this.#append(this.#segments, record)
+    if (this.#segments.length > length) this.#bounds.insert(length - 1, record.key)
   }
 
   /** Adds a record whose key is higher than all keys in `segments`. */
@@ -301,6 +302,7 @@ export class RangeIndex {
 
   #mergeWithPrevious(index: number): void {
     const [removed] = this.#segments.splice(index, 1) as [Segment]
+    this.#bounds.remove(index - 1)
     const previous = this.#segments[index - 1] as Segment
     previous.include(removed)
     previous.deadline = Math.min(previous.deadline, removed.deadline)

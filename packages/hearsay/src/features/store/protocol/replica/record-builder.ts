@@ -2,6 +2,7 @@ import { invariant } from '../../../../core/invariant.ts'
 import { HybridClock } from '../../../../replication/clocks/hybrid-clock.ts'
 import { compareTimestamps, type HybridTimestamp } from '../../../../replication/clocks/timestamp.ts'
 import type { CausalView } from './causal-view.ts'
+import { ChangeList } from './change-list.ts'
 import { type CausalDependency, MAX_DEPENDENCIES } from './dependencies.ts'
 import type { StoreWrite } from './entry.ts'
 import { isKey, MAX_KEY_BYTES } from './keys.ts'
@@ -50,17 +51,16 @@ export class RecordBuilder {
   /** Builds the changes for plain writes. @throws {StoreError | RangeError} If a write is invalid. */
   buildChanges(writes: readonly StoreWrite[]): Change[] {
     for (const one of writes) this.#check(one)
-    const byKey = new Map<string, Change>()
+    const byKey = new ChangeList()
     for (const one of writes) {
       const { key } = one
-      const earlier = byKey.get(key)
-      const current = earlier?.after ?? this.#host.records.read(key)
+      const current = byKey.get(key)?.after ?? this.#host.records.read(key)
       const after = this.#buildRecord(current, one, this.#clock.next(current && latestStamp(current)))
       const wins = current === undefined || compareTimestamps(latestStamp(after), latestStamp(current)) > 0
       invariant(wins, 'a local write is later than the record that it replaces')
-      byKey.set(key, { key, before: earlier === undefined ? current : earlier.before, after })
+      byKey.set(key, current, after)
     }
-    const changes = [...byKey.values()]
+    const { changes } = byKey
     this.#checkCapacity(changes)
     const signed = this.#host.signatures?.sign(changes.map(({ after }) => after as EncodedRecord))
     return signed === undefined ? changes : changes.map((change, i) => ({ ...change, after: signed[i] }))

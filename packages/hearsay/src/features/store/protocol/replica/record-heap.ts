@@ -21,6 +21,8 @@ const MAX_PAGE_BYTES = 16_384
  * saves memory, but causes more copying.
  */
 const MIN_LIVE_SHARE = 0.7
+/** Compaction pauses while at least this fraction of all pages is in use. A search for sparse pages would find few. */
+const DENSE_SHARE = 0.8
 
 /**
  * Packs records into shared pages to avoid the memory overhead of one typed array per record. A page is freed when its
@@ -32,6 +34,12 @@ export class RecordHeap {
   /** The index of the page where small records are added. */
   #current = -1
   #liveBytes = 0
+  #usedBytes = 0
+
+  /** Whether {@link compact} is worth calling. */
+  get isSparse(): boolean {
+    return this.#liveBytes < DENSE_SHARE * this.#usedBytes
+  }
 
   /** Copies a record, and returns its address. */
   add(record: Uint8Array): number {
@@ -43,6 +51,7 @@ export class RecordHeap {
     page.usedBytes += length
     page.liveBytes += length
     this.#liveBytes += length
+    this.#usedBytes += length
     return number * PAGE_ADDRESSES + ((offset << LENGTH_BITS) | Math.min(length, LARGE))
   }
 
@@ -93,7 +102,9 @@ export class RecordHeap {
   }
 
   #freeIfEmpty(number: number): void {
-    if ((this.#pages[number] as Page).liveBytes > 0) return
+    const { liveBytes, usedBytes } = this.#pages[number] as Page
+    if (liveBytes > 0) return
+    this.#usedBytes -= usedBytes
     this.#pages[number] = undefined
     this.#freeNumbers.push(number)
   }

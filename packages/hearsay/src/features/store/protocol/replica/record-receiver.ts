@@ -1,6 +1,7 @@
 import { DecodeError } from 'hearsay-common'
 import { invariant } from '../../../../core/invariant.ts'
 import { compareTimestamps, MAX_FUTURE_MS } from '../../../../replication/clocks/timestamp.ts'
+import { ChangeList } from './change-list.ts'
 import { isKey } from './keys.ts'
 import { isLastWriterWins, mergeRecords } from './merge.ts'
 import { MAX_MERGED_BYTES, MAX_VALUE_BYTES } from './options.ts'
@@ -38,7 +39,7 @@ export function receiveRecords(
   const received: EncodedRecord[] = []
   const obsolete: EncodedRecord[] = []
   const rejected: Reception['rejected'][number][] = []
-  const changes = new Map<string, Change>()
+  const changes = new ChangeList()
   let firstExpiryMs = Number.POSITIVE_INFINITY
   let room = RECEIVED_KEYS_FACTOR * maxKeys - table.totals.live
   for (const bytes of records) {
@@ -68,9 +69,9 @@ export function receiveRecords(
       rejected.push({ key, reason: `the key would have more than ${MAX_MERGED_BYTES} bytes of concurrent values` })
     else if (isNewKey && room-- <= 0)
       rejected.push({ key, reason: `the store has ${RECEIVED_KEYS_FACTOR} times as many keys as maxKeys (${maxKeys})` })
-    else changes.set(key, { key, before: earlier === undefined ? ours : earlier.before, after })
+    else changes.set(key, ours, after)
   }
-  return { received, changes: [...changes.values()], obsolete, firstExpiryMs, rejected }
+  return { received, changes: changes.changes, obsolete, firstExpiryMs, rejected }
 }
 
 function merge(
