@@ -5,24 +5,19 @@ import { fileURLToPath } from 'node:url'
 import { isMainThread, Worker } from 'node:worker_threads'
 import { errorMessage } from 'hearsay-common'
 import type { RootDatabaseOptions } from 'lmdb'
-import type { StorageWrite } from '../../core/record-storage.ts'
 import { type CommitFailure, commitProgram, type CommitRequest, type CommitSetup } from './commit-program.ts'
-import { keyEncoder } from './lmdb-codec.ts'
-import type { WriteBuffer } from './write-buffer.ts'
+import { DELETED, type FileWrite, pack } from './packed-writes.ts'
 
 /** A database that is open on the commit thread. */
 export interface ThreadWriter {
   /** Commits writes in one transaction, and resolves once they are flushed. Returns undefined if the thread has died. */
-  commit(writes: WriteBuffer): Promise<void> | undefined
+  commit(writes: readonly FileWrite[]): Promise<void> | undefined
   close(): Promise<void>
 }
 
 /** The flags in the word that both threads share. */
 const BUSY = 1
 const EXITING = 2
-
-/** The record length that marks a deleted key. */
-const DELETED = -1
 
 const SOURCE = `const { parentPort, workerData } = require('node:worker_threads')
 ;(${String(commitProgram)})(require, parentPort, workerData)`
@@ -105,7 +100,7 @@ class CommitThread {
   async open(file: Extract<CommitRequest, { 0: 'open' }>[2]): Promise<ThreadWriter> {
     const id = ++lastId
     this.#databases++
-    const commit = (writes: WriteBuffer): Promise<void> | undefined => {
+    const commit = (writes: readonly FileWrite[]): Promise<void> | undefined => {
       if (running !== this) return undefined
       const bytes = pack(writes)
       return this.#request(['commit', id, bytes], [bytes.buffer])
@@ -146,23 +141,4 @@ class CommitThread {
       return Atomics.notify(this.#state, 0)
     })
   }
-}
-
-/** Copies writes into one buffer. Each write has the lengths of its key and record, and then their bytes. */
-function pack({ deleted, records }: WriteBuffer): Uint8Array<ArrayBuffer> {
-  const writes: StorageWrite[] = Array.from(deleted, (key) => [key, undefined])
-  for (const entry of records.entries('')) writes.push(entry)
-  let maxLength = 0
-  for (const [key, record] of writes) maxLength += 9 + 3 * key.length + (record?.length ?? 0)
-  const bytes = new Uint8Array(maxLength)
-  const view = new DataView(bytes.buffer)
-  let at = 0
-  for (const [key, record] of writes) {
-    const keyEnd = keyEncoder.writeKey(key, bytes, at + 8)
-    view.setInt32(at, keyEnd - at - 8)
-    view.setInt32(at + 4, record?.length ?? DELETED)
-    if (record !== undefined) bytes.set(record, keyEnd)
-    at = keyEnd + (record?.length ?? 0)
-  }
-  return bytes.subarray(0, at)
 }

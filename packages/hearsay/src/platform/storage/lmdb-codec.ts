@@ -5,6 +5,8 @@ export const MAX_KEY_LENGTH = 600
 
 /** The first byte of every record's key. The prefix is needed because LMDB does not allow an empty key. */
 const RECORD_PREFIX = 1
+/** The first byte of the keys of the journal's rows. */
+export const JOURNAL_PREFIX = 2
 
 /**
  * Encodes a record's key as CESU-8, which is UTF-8 with each surrogate encoded separately. With this encoding, LMDB
@@ -63,7 +65,8 @@ export function isRecordKey(bytes: DataView, start: number, end: number): boolea
     if (lead < 0xc2 || lead >= 0xf0 || next > end || (lead === 0xe0 && bytes.getUint8(at) < 0xa0)) return false
     for (; at < next; at++) if (bytes.getUint8(at) >> 6 !== 2) return false
   }
-  return at === end && bytes.getUint8(start) === RECORD_PREFIX
+  const prefix = bytes.getUint8(start)
+  return at === end && (prefix === RECORD_PREFIX || prefix === JOURNAL_PREFIX)
 }
 
 const POOL_BYTES = 32_768

@@ -9,6 +9,7 @@ import { RECORDS_FILE } from '../../plugin-api/shared-folder.ts'
 import { openOnThread, type ThreadWriter } from './commit-thread.ts'
 import { FileAnchor } from './file-anchor.ts'
 import { tryLock } from './folder-lock.ts'
+import { Journal } from './journal.ts'
 import { keyEncoder, recordEncoder } from './lmdb-codec.ts'
 import { assertIntact, inUseError } from './lmdb-integrity.ts'
 import { assertLayout, LAYOUT, LAYOUT_KEY } from './lmdb-layout.ts'
@@ -20,6 +21,7 @@ export type LmdbDatabase = RootDatabase<Uint8Array, string | Uint8Array>
 /** A database and the resources that close with it. */
 export interface OpenDatabase {
   readonly database: LmdbDatabase
+  readonly journal: Journal
   readonly lock: Lock
   readonly anchor: FileAnchor
   /** Undefined if commits must use libuv's thread pool. */
@@ -81,7 +83,8 @@ export async function openDatabase(folder: string): Promise<OpenDatabase> {
     await flushFolder(folder)
     database = open(path)
     assertLayout(readLayout(database, path), path)
-    return { database, lock, anchor: new FileAnchor(path), writer: await openOnThread(path, THREAD_OPTIONS) }
+    const journal = new Journal(database, path)
+    return { database, journal, lock, anchor: new FileAnchor(path), writer: await openOnThread(path, THREAD_OPTIONS) }
   } catch (error) {
     await database?.close()
     await lock?.close()

@@ -2,6 +2,8 @@ import { HearsayError } from 'hearsay-common'
 
 /** The version of the file layout, including the format of the records. */
 export const LAYOUT = 2
+/** The version of a file while it has a journal, which a reader of layout 2 would miss. */
+export const JOURNAL_LAYOUT = 3
 
 /** The key under which the file stores its layout version, as one byte. This key comes first in every layout. */
 export const LAYOUT_KEY: Uint8Array = Uint8Array.of(0)
@@ -11,10 +13,10 @@ export const LAYOUT_KEY: Uint8Array = Uint8Array.of(0)
  * @param layout - The version in the file, or undefined if it has none.
  */
 export function assertLayout(layout: number | undefined, path: string): void {
-  if (layout === LAYOUT) return
+  if (layout === LAYOUT || layout === JOURNAL_LAYOUT) return
   if (layout === undefined)
     throw new HearsayError('ERR_FILE', `${path} is an LMDB database, but not a hearsay store: use another folder`)
-  const versions = `version of hearsay (file layout ${layout}, supported layout ${LAYOUT})`
+  const versions = `version of hearsay (file layout ${layout}, supported layouts ${LAYOUT} and ${JOURNAL_LAYOUT})`
   const problem =
     layout > LAYOUT
       ? `a newer ${versions}: upgrade hearsay`

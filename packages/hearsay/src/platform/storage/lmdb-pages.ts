@@ -132,8 +132,7 @@ export class LmdbPages {
   assert(condition: boolean, problem: string): void {
     if (condition) return
     const verdict = this.isStore ? 'is damaged' : 'is damaged or is not a hearsay store'
-    const advice = 'restore it from a backup, or move it away, which loses its data unless the store has other replicas'
-    throw new HearsayError('ERR_CORRUPT', `${this.#path} ${verdict} (${problem}): ${advice}`)
+    throw corruptError(`${this.#path} ${verdict} (${problem})`)
   }
 
   /**
@@ -185,4 +184,10 @@ export function uint64(bytes: DataView, offset: number): number {
 
 function pageBytesOf(meta: DataView): number {
   return meta.getUint32(META.freeTree + TREE.pageBytes, true)
+}
+
+/** Creates the error for a damaged file. */
+export function corruptError(problem: string): HearsayError {
+  const advice = 'restore it from a backup, or move it away, which loses its data unless the store has other replicas'
+  return new HearsayError('ERR_CORRUPT', `${problem}: ${advice}`)
 }

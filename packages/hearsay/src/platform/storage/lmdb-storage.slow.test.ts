@@ -137,9 +137,19 @@ describe('LmdbStorage', () => {
   const layout = (version: number) => (database: RootDatabase) => database.put(Buffer.of(0), Buffer.of(version))
   const named = (database: RootDatabase): unknown => database.openDB('named', {}).put('key', BYTES)
   it.each([
-    ['a newer layout', [layout(3)], 'ERR_UNSUPPORTED', /newer .*layout 3, supported layout 2\): upgrade hearsay/],
-    ['a newer layout with another structure', [layout(3), named], 'ERR_UNSUPPORTED', /newer version/],
-    ['an older layout', [layout(1), foreign], 'ERR_UNSUPPORTED', /older .*layout 1, supported layout 2\): export/],
+    [
+      'a newer layout',
+      [layout(4)],
+      'ERR_UNSUPPORTED',
+      /newer .*layout 4, supported layouts 2 and 3\): upgrade hearsay/,
+    ],
+    ['a newer layout with another structure', [layout(4), named], 'ERR_UNSUPPORTED', /newer version/],
+    [
+      'an older layout',
+      [layout(1), foreign],
+      'ERR_UNSUPPORTED',
+      /older .*layout 1, supported layouts 2 and 3\): export/,
+    ],
     ['a foreign database', [foreign], 'ERR_FILE', /not a hearsay store/],
     ['an empty database', [], 'ERR_FILE', /not a hearsay store/],
     ['a foreign file with named databases', [named], 'ERR_CORRUPT', /not a hearsay store/],

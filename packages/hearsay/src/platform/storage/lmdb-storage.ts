@@ -6,9 +6,11 @@ import type { RecordStorage, StorageWrite } from '../../core/record-storage.ts'
 import type { Lock } from '../../host/host.ts'
 import type { ThreadWriter } from './commit-thread.ts'
 import type { FileAnchor } from './file-anchor.ts'
+import { type Journal, JOURNAL_START, type Transaction } from './journal.ts'
 import { MAX_KEY_LENGTH } from './lmdb-codec.ts'
 import { assertFreeSpace, commit, type LmdbDatabase, type OpenDatabase, openDatabase } from './lmdb-file.ts'
 import { LAYOUT, LAYOUT_KEY } from './lmdb-layout.ts'
+import type { FileWrite } from './packed-writes.ts'
 import { type StorageEntry, WriteBuffer } from './write-buffer.ts'
 
 /** Options for {@link LmdbStorage.open}. */
@@ -33,6 +35,7 @@ const MOVE = { checks: 20, intervalMs: 50 } as const
 /** Stores records in an LMDB file that survives crashes and power loss. See `README.md`. */
 export class LmdbStorage implements RecordStorage {
   readonly #database: LmdbDatabase
+  readonly #journal: Journal
   readonly #lock: Lock
   readonly #anchor: FileAnchor
   readonly #writer: ThreadWriter | undefined
@@ -45,13 +48,15 @@ export class LmdbStorage implements RecordStorage {
   #closing: Promise<void> | undefined
   #isClosed = false
   #hasFailed = false
+  #hasWritten = false
 
   private constructor(
-    { database, lock, anchor, writer }: OpenDatabase,
+    { database, journal, lock, anchor, writer }: OpenDatabase,
     folder: string,
     { onFailure }: LmdbStorageOptions,
   ) {
     this.#database = database
+    this.#journal = journal
     this.#lock = lock
     this.#anchor = anchor
     this.#writer = writer
@@ -78,12 +83,13 @@ export class LmdbStorage implements RecordStorage {
     if (this.#isClosed) throw this.#closedError()
     let record = this.#queued.get(key)
     if (record === undefined) record = this.#committing?.get(key)
+    if (record === undefined) record = this.#journal.get(key)
     if (record === undefined && key.length <= MAX_KEY_LENGTH) record = this.#database.get(key)
     return record ?? undefined
   }
 
   entries(from: string, to?: string): Iterable<StorageEntry> {
-    const stored = this.#storedEntries(from, to)
+    const stored = this.#journal.overlay(this.#storedEntries(from, to), from, to)
     return this.#queued.overlay(this.#committing?.overlay(stored, from, to) ?? stored, from, to)
   }
 
@@ -123,6 +129,7 @@ export class LmdbStorage implements RecordStorage {
       void this.#database.clearAsync()
       void this.#database.put(LAYOUT_KEY, Buffer.of(LAYOUT))
     })
+    this.#journal.reset()
   }
 
   /** Flushes pending writes and releases the lock on the folder. */
@@ -134,6 +141,9 @@ export class LmdbStorage implements RecordStorage {
   async #close(): Promise<void> {
     await this.#flushing
     this.#isClosed = true
+    // Without a journal, an older release can open the file. A failure loses nothing, because the journal then remains.
+    if (this.#hasWritten && !this.#hasFailed && !this.#journal.isEmpty)
+      await this.#transact(this.#journal.planEnd()).catch(causeOf)
     this.#anchor.close()
     await this.#writer?.close()
     await this.#database.close().finally(() => this.#lock.close())
@@ -149,13 +159,13 @@ export class LmdbStorage implements RecordStorage {
    */
   *#storedEntries(from: string, to: string | undefined): Generator<StorageEntry> {
     let start = from.slice(0, MAX_KEY_LENGTH + 1) // no key is long enough for the rest to matter
-    const bound = to === undefined ? undefined : { end: to.slice(0, MAX_KEY_LENGTH + 1) }
+    const end = to?.slice(0, MAX_KEY_LENGTH + 1) ?? JOURNAL_START
     let exclusiveStart = false
     for (let limit = FIRST_CHUNK_ENTRIES; ; limit = Math.min(2 * limit, MAX_CHUNK_ENTRIES)) {
       if (this.#isClosed) throw this.#closedError()
       const chunk: StorageEntry[] = []
       let bytes = 0
-      for (const { key, value } of this.#database.getRange({ start, exclusiveStart, ...bound })) {
+      for (const { key, value } of this.#database.getRange({ start, exclusiveStart, end })) {
         start = key as string
         bytes += value.length
         if (chunk.push([start, value]) === limit || bytes >= MAX_CHUNK_BYTES) break
@@ -183,20 +193,26 @@ export class LmdbStorage implements RecordStorage {
 
   async #commitPending(): Promise<void> {
     const writes = this.#committing as WriteBuffer
-    if (writes.hasChanges) await this.#commit(writes)
+    if (writes.size > 0) await this.#commit(writes)
     this.#committing = undefined
     for (const onDurable of writes.callbacks) acknowledge(onDurable)
   }
 
   async #commit(writes: WriteBuffer): Promise<void> {
-    await (this.#writer?.commit(writes) ?? this.#commitOnPool(writes))
-    this.#database.resetReadTxn() // a snapshot from before the commit lacks these writes
+    await this.#transact(this.#journal.plan(writes))
     for (let checks = 0; ; checks++) {
       const whereabouts = this.#anchor.locate()
       if (whereabouts === 'reachable') return
       if (whereabouts === 'removed' || checks === MOVE.checks || this.#closing !== undefined) throw this.#goneError()
       await sleep(MOVE.intervalMs)
     }
+  }
+
+  async #transact({ writes, onCommitted }: Transaction): Promise<void> {
+    await (this.#writer?.commit(writes) ?? this.#commitOnPool(writes))
+    this.#database.resetReadTxn() // a snapshot from before the commit lacks these writes
+    this.#hasWritten = true
+    onCommitted()
   }
 
   async #assertWritable(): Promise<void> {
@@ -211,10 +227,9 @@ export class LmdbStorage implements RecordStorage {
     return new HearsayError('ERR_FILE', `${this.#folder} has been removed or replaced: ${advice}`)
   }
 
-  #commitOnPool({ deleted, records }: WriteBuffer): Promise<void> {
+  #commitOnPool(writes: readonly FileWrite[]): Promise<void> {
     return commit(this.#database, () => {
-      for (const key of deleted) void this.#database.remove(key)
-      for (const [key, record] of records.entries('')) void this.#database.put(key, record)
+      for (const [key, value] of writes) void (value ? this.#database.put(key, value) : this.#database.remove(key))
     })
   }
 
