@@ -6,8 +6,10 @@ import { bySize } from '../../../../../test/support/size.ts'
 import { RateLimitStore } from '../../adapters/express-rate-limit/index.ts'
 import { SessionStore } from '../../adapters/express-session/index.ts'
 import { KeyvStore } from '../../adapters/keyv/index.ts'
+import type { Plugin } from '../../node/plugin.ts'
 import { type ShardedMapOptions, shardedMap } from '../../plugins.ts'
 import { MemoryDisk, type VirtualNodeOptions, virtualNetwork } from '../../testing/index.ts'
+import { shardOf } from './protocol/shards.ts'
 
 const HOUR_MS = 3_600_000
 
@@ -229,6 +231,33 @@ describe('a map with a data directory', () => {
     await net.settle(map.delete('Infinity'))
     await net.advance(3000)
     expect(servers.disk(0).usedBytes - before).toBeLessThan(1000)
+  })
+
+  it('does not write a small shard again for each of its keys', async () => {
+    const servers = new Servers('one host')
+    let bytes = 0
+    const counter: Plugin = {
+      name: 'counter',
+      setup({ host }) {
+        const open = host.openStorage.bind(host)
+        host.openStorage = async (...args) => {
+          const storage = await open(...args)
+          const write = storage.write.bind(storage)
+          storage.write = (batch, onDurable) => {
+            for (const [, record] of batch) bytes += record?.length ?? 0
+            write(batch, onDurable)
+          }
+          return storage
+        }
+        return {}
+      },
+    }
+    const { map } = await servers.start([0], { plugins: [counter] as never })
+    const keys = Array.from({ length: 100_000 }, (_, i) => `key ${i}`).filter((key) => shardOf(key) === 0)
+    bytes = 0
+    for (const key of keys) await servers.net.settle(map.set(key, 'x'.repeat(100)))
+    expect(bytes / keys.length).toBeGreaterThan(100)
+    expect(bytes / keys.length).toBeLessThan(600)
   })
 
   it('says so if its copy is removed while it runs', async () => {

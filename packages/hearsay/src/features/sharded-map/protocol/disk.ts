@@ -17,6 +17,8 @@ const CHECKSUM_BYTES = 4
 const PAGE_BYTES = 64 * 1024
 /** The most changes that may wait to be appended to a shard's log. With more, a new snapshot is written instead. */
 const MAX_STEPS = 1024
+/** A log may exceed its snapshot by the cost of this many records, so that a small shard needs few snapshots too. */
+const FREE_RECORDS = 8
 /**
  * The most member ids that a stored copy keeps. The limit is needed because each start of a process adds an id, and old
  * ids are cleared only when a view change finishes.
@@ -39,7 +41,7 @@ interface Log {
    */
   readonly bytes: number
   length: number
-  /** How many more bytes the log may grow before it is larger than the snapshot. */
+  /** How many more bytes the log may grow before a new snapshot replaces it. */
   room: number
 }
 
@@ -83,7 +85,7 @@ export interface DiskOwner {
 }
 
 /**
- * Writes a member's shards to its storage. Each shard has a snapshot. A large shard also has a log of later changes, so
+ * Writes a member's shards to its storage. Each shard has a snapshot. It is followed by a log of later changes, so
  * that the cost of a write does not depend on the shard's size. One batch is written at a time, and the shards that
  * change meanwhile form the next batch. See README.md.
  */
@@ -318,7 +320,12 @@ export class Disk {
     const record = shard && encode((into) => this.#writeShard(into, shard, view))
     const { length = 0 } = this.#logs.get(id) ?? {}
     if (record && record.length > TUNING.diskRecordBytes)
-      this.#logs.set(id, { view, bytes: shard.bytes, length: 0, room: record.length })
+      this.#logs.set(id, {
+        view,
+        bytes: shard.bytes,
+        length: 0,
+        room: record.length + FREE_RECORDS * TUNING.diskRecordBytes,
+      })
     else this.#logs.delete(id)
     return [[keyOf(id), record], ...Array.from({ length }, (_, i): StorageWrite => [keyOf(id, i + 1), undefined])]
   }
