@@ -1,46 +1,65 @@
-/** What three application processes with a map cost while they start and idle, and for each key. */
+/** What application processes with a map cost when one starts, while they idle, and for each key. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Part } from '../all/bench.ts'
-import { MapCluster } from '../sharded-map/map-cluster.ts'
+import { builtScript } from '../../test/support/project.ts'
+import type { Bench, Part } from '../all/bench.ts'
+import { MapCluster, type Memory } from '../sharded-map/map-cluster.ts'
+import { ForkedProcess } from '../support/forked-process.ts'
+import type { Command } from './start-process.ts'
 
 const IDLE_SECONDS = 5
-/** V8 collects garbage in idle time for about this long after a load. */
+/** V8 collects garbage and returns memory for about this long after a load. */
 const SETTLE_MS = 15_000
 
 export const part: Part = async (bench) => {
-  const startOf = (start: () => Promise<MapCluster>) => async (): Promise<number> => {
+  if (bench.wants('node: start, and write once')) await compareStarts(bench)
+  if (bench.wants('node: idle', 'map: memory in use', 'map: resident memory')) await compareAtRest(bench)
+}
+
+async function compareStarts(bench: Bench): Promise<void> {
+  await using ours = await MapCluster.hearsay()
+  await using theirs = await MapCluster.redis()
+  const roundOf = (cluster: MapCluster) => async (): Promise<number> => {
     const startedAt = performance.now()
-    await using cluster = await start()
-    await cluster.run({ type: 'set', prefix: 'first', keys: 1, bytes: 1, count: 1, inFlight: 1 })
-    return performance.now() - startedAt
+    const child = new ForkedProcess<Command, boolean>(builtScript('bench/node/start-process.js'))
+    if (!(await child.request(cluster.address))) throw new Error('the first write has failed')
+    const ms = performance.now() - startedAt
+    await child.kill()
+    await sleep(1000) // the others take its keys back
+    return ms
   }
   await bench.compare(
-    { name: 'node: start, and write once', via: 'library', size: 3, of: 'processes', unit: 'ms' },
-    startOf(() => MapCluster.hearsay()),
-    { name: 'Redis', round: startOf(() => MapCluster.redis()) },
+    { name: 'node: start, and write once', via: 'library', size: 4, of: 'processes', unit: 'ms' },
+    roundOf(ours),
+    { name: 'Redis', round: roundOf(theirs) },
   )
-  if (!bench.wants('node: idle', 'map: memory per copy of a key')) return
+}
 
+async function compareAtRest(bench: Bench): Promise<void> {
   await using ours = await MapCluster.hearsay()
   await using theirs = await MapCluster.redis()
   const clusters = [ours, theirs]
-  const residentBytes = (): Promise<number[]> => Promise.all(clusters.map((cluster) => cluster.residentBytes()))
+  const measure = (): Promise<Memory[]> => Promise.all(clusters.map((cluster) => cluster.memory()))
   const idleOf = (cluster: MapCluster) => async (): Promise<number> =>
     (await cluster.cpuOf(() => sleep(1000 * IDLE_SECONDS))) / 1000 / IDLE_SECONDS
   const prefix = bench.keyPrefix('memory', ':')
-  const writes = { type: 'set', prefix, bytes: 200, inFlight: 256, ttlMs: 3_600_000 } as const
-  // Compiled code and V8's young generation do not grow with the keys.
-  for (const cluster of bench.isQuick ? [] : clusters) await cluster.run({ ...writes, keys: 500, count: 150_000 })
-  const empty = await residentBytes()
-  for (const keys of bench.sizes('memory', 5000)) {
-    for (const cluster of clusters) await cluster.run({ ...writes, keys, count: keys })
-    const [ourBytes = 0, theirBytes = 0] = (await residentBytes()).map((bytes, i) => bytes - (empty[i] ?? 0))
+  const sizes = bench.sizes('memory', 5000)
+  const empty = await measure()
+  for (const keys of sizes) {
+    const load = { type: 'set', prefix, keys, bytes: 200, count: keys, inFlight: 256, ttlMs: 3_600_000 } as const
+    for (const cluster of clusters) await cluster.run(load)
+    const full = await measure()
     const work = { via: 'library', size: keys, of: 'keys', rounds: 1 }
-    await bench.compare(
-      { ...work, name: 'map: memory per copy of a key', unit: 'bytes' },
-      async () => ourBytes / keys / 2,
-      { name: 'Redis', round: async () => theirBytes / keys / 2, target: 1.5 },
-    )
+    const perCopy = (side: number, kind: keyof Memory) => async (): Promise<number> =>
+      ((full[side]?.[kind] ?? 0) - (empty[side]?.[kind] ?? 0)) / keys / 2
+    const compareMemory = (name: string, kind: keyof Memory): Promise<void> =>
+      bench.compare({ ...work, name, unit: 'bytes per copy' }, perCopy(0, kind), {
+        name: 'Redis',
+        round: perCopy(1, kind),
+        target: 1.5,
+      })
+    await compareMemory('map: memory in use', 'used')
+    // With fewer keys, resident memory shows only the size of V8's young generation.
+    if (keys === sizes.at(-1)) await compareMemory('map: resident memory', 'resident')
     if (bench.wants('node: idle')) await sleep(bench.isQuick ? 0 : SETTLE_MS)
     await bench.compare({ ...work, name: 'node: idle', unit: 'ms CPU/s' }, idleOf(ours), {
       name: 'Redis',

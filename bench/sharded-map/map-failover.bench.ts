@@ -9,7 +9,8 @@ const load = { type: 'set', prefix: 'session:', keys, bytes: 200, count: keys, i
 
 await using cluster = await MapCluster.hearsay()
 await cluster.run(load)
-await cluster.residentBytes()
+await cluster.memory()
+await Promise.all(cluster.members.map((member) => member.request({ type: 'watch' })))
 const [victim, a, b] = cluster.members
 const killedAt = performance.now()
 const elapsed = (): string => `${(performance.now() - killedAt).toFixed(0)} ms`

@@ -2,7 +2,8 @@
 import { createHash } from 'node:crypto'
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { ShardedMap } from 'hearsay/plugins'
+import { createNode } from 'hearsay'
+import { ring, type ShardedMap, shardedMap } from 'hearsay/plugins'
 import { serveParent } from '../support/forked-process.ts'
 import type { AdapterName } from './adapter-clients.ts'
 import { type KeyValueClient, mapClient, type RedisSettings, redisClient } from './map-clients.ts'
@@ -26,14 +27,18 @@ export type Command =
   | ({ readonly type: 'redis' } & RedisSettings)
   | Load
   | { readonly type: 'status' }
-  /** Collects garbage, and starts to watch the event loop. */
+  /** Collects garbage. */
   | { readonly type: 'rest' }
+  /** Starts to watch the event loop. */
+  | { readonly type: 'watch' }
 
 /** The response. Each command fills some of the fields. */
 export interface Result {
   readonly address?: string
-  /** The longest delay of the event loop since the last `rest`. */
+  /** The longest delay of the event loop since `watch`. */
   readonly blockedMs?: number
+  /** The bytes in use on the heap and in buffers. */
+  readonly usedBytes?: number
   /** The number of owned keys and backups. */
   readonly copies?: number
 }
@@ -49,11 +54,13 @@ serveParent<Command, Result>(async (command) => {
   switch (command.type) {
     case 'status':
       return { blockedMs: delays.max / 1e6 - 10, copies: copies() }
-    case 'rest':
-      delays.disable()
+    case 'rest': {
       gc?.()
       await sleep(2000) // pages are returned in the background
-      delays.reset()
+      const { heapUsed, arrayBuffers } = process.memoryUsage()
+      return { usedBytes: heapUsed + arrayBuffers }
+    }
+    case 'watch':
       delays.enable()
       return {}
     case 'redis':
@@ -61,7 +68,6 @@ serveParent<Command, Result>(async (command) => {
       backend = command.url
       return {}
     case 'hearsay': {
-      const [{ createNode }, { ring, shardedMap }] = await Promise.all([import('hearsay'), import('hearsay/plugins')])
       const options = { bind: '127.0.0.1:0', key: Buffer.alloc(32, 1), join: command.seed ?? [] }
       const node = await createNode({ ...options, plugins: [ring(), shardedMap()] })
       const map = (backend = node.shardedMap('bench'))

@@ -44,3 +44,10 @@ export async function startReplicatedRedis(tls?: TlsFiles): Promise<ReplicatedRe
     [Symbol.asyncDispose]: async () => void (await Promise.all(servers.map((server) => server.kill()))),
   }
 }
+
+/** Returns the bytes that a server has allocated. */
+export async function usedBytesOf({ address }: PeerServer): Promise<number> {
+  const redis = new Redis(`redis://${address}`)
+  const info = await redis.info('memory').finally(() => redis.disconnect())
+  return Number(/^used_memory:(\d+)/m.exec(info)?.[1])
+}
