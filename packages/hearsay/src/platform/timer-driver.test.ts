@@ -44,6 +44,18 @@ describe('PausableClock', () => {
 })
 
 describe('TimerDriver', () => {
+  it('does not wake up for a timeout that a datagram has cleared', async () => {
+    let reads = 0
+    const { driver: timers, seen } = driver(new PausableClock(() => 0 * reads++))
+    const timeout = timers.setTimer(5, 1, 0)
+    timers.setTimer(60_000, 2, 0)
+    timers.handleDatagram(() => timers.clearTimer(timeout))
+    const before = reads
+    await sleep(30)
+    expect([reads - before, seen.fired]).toEqual([0, []])
+    timers.close()
+  })
+
   it('fires timers in order', async () => {
     let real = 0
     const { driver: timers, seen } = driver(new PausableClock(() => real))

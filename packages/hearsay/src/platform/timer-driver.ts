@@ -108,6 +108,9 @@ export class TimerDriver {
   handleDatagram(handler: () => void): void {
     this.#datagramsInTurn++
     this.handleInput(handler)
+    // An answer clears its timeout, which would still wake an idle process.
+    if (this.#timers.nextAt() > this.#armedAt && this.#reportedAt < this.#armedAt && !this.#isHandling)
+      this.#arm(this.#timers.nextAt())
   }
 
   /** Stops the timers. The clock keeps running. */
