@@ -8,12 +8,27 @@ export const SANDBOX_HEADERS: Readonly<Record<string, string>> = {
   'Content-Security-Policy': 'sandbox',
 }
 
+const COMMA = 0x2c
+
 /** A JSON value that is serialized only once, even if many responses use it as their `json`. */
 export class CachedJson {
   readonly bytes: Buffer
 
-  constructor(text: string) {
-    this.bytes = Buffer.from(text)
+  constructor(text: string | Buffer) {
+    this.bytes = typeof text === 'string' ? Buffer.from(text) : text
+  }
+
+  /** Joins JSON texts into an array. It builds no long string, because each would soon cost a full garbage collection. */
+  static ofItems(texts: readonly string[]): CachedJson {
+    const size = texts.reduce((sum, text) => sum + Buffer.byteLength(text), 1 + Math.max(texts.length, 1))
+    const bytes = Buffer.allocUnsafe(size)
+    let at = bytes.write('[')
+    for (const text of texts) {
+      at += bytes.write(text, at)
+      bytes[at++] = COMMA
+    }
+    bytes.write(']', size - 1) // replaces the last comma
+    return new CachedJson(bytes)
   }
 
   /** Lets `JSON.stringify` serialize the value, with every digit of its numbers. `?pretty` needs this. */

@@ -83,11 +83,13 @@ export class FolderCache {
     const cached =
       folder?.changed.has(key) === false ? folder.entries[positionOf(folder.entries, key)] : this.#keys.get(key)
     if (cached?.key === key) return [cached]
-    const entry = this.#source.get(key)
-    if (entry === undefined) return []
+    const stored = this.#source.get(key)
+    if (stored === undefined) return []
+    const isSmall = sizeOf(stored) <= MAX_KEY_ENTRY_BYTES
+    const entry = isSmall ? new CachedEntry(stored) : stored
     if (folder !== undefined)
       this.onChange(key) // the source may have it before the change is reported
-    else if (sizeOf(entry) <= MAX_KEY_ENTRY_BYTES) this.#keys.set(key, new CachedEntry(entry))
+    else if (isSmall) this.#keys.set(key, entry)
     return [entry]
   }
 

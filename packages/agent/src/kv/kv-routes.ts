@@ -52,7 +52,7 @@ function get(target: KvTarget, request: ConsulRequest): Promise<ConsulResponse> 
 const bodies = new WeakMap<readonly KvEntry[], CachedJson>()
 
 function bodyOf(entries: readonly KvEntry[]): CachedJson {
-  const render = (): CachedJson => new CachedJson(`[${entries.map((entry) => entry.text ?? entryText(entry)).join()}]`)
+  const render = (): CachedJson => CachedJson.ofItems(entries.map((entry) => entry.text ?? entryText(entry)))
   const isCheap = entries.length === 1 && (entries[0]?.text?.length ?? entries[0]?.value.length ?? 0) < 4096
   return isCheap ? render() : bodies.getOrInsertComputed(entries, render)
 }
