@@ -5,7 +5,11 @@ import type { RunningAgent } from './running-agent.ts'
 export const INSTANCES = 5
 
 /** Registers a passing instance of `service-N`, where N is `i` divided by {@link INSTANCES}. */
-export async function registerInstance(agent: RunningAgent, i: number, tags = ['v1', 'prod']): Promise<void> {
+export async function registerInstance(
+  agent: RunningAgent,
+  i: number,
+  tags: readonly string[] = ['v1', 'prod'],
+): Promise<void> {
   const service = { Name: `service-${Math.floor(i / INSTANCES)}`, ID: `instance-${i}`, Port: 10_000 + i, Tags: tags }
   const rest = { Address: `10.0.${i >> 8}.${i & 255}`, Check: { TTL: '1h', Status: 'passing' } }
   await agent.call('agent/service/register', JSON.stringify({ ...service, ...rest }))

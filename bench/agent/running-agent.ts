@@ -1,5 +1,6 @@
+import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { Agent, request } from 'node:http'
+import { Agent, type IncomingMessage, request } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
@@ -85,19 +86,15 @@ export class RunningAgent implements AsyncDisposable {
   }
 
   /** Sends a GET, or a PUT if there is a body. Rejects unless the status is 200. */
-  call(path: string, body?: string): Promise<Reply> {
+  async call(path: string, body?: string): Promise<Reply> {
     const target = { agent: this.#pool, host: '127.0.0.1', port: this.ports.http, path: `/v1/${path}` }
-    return new Promise((resolve, reject) => {
-      const outgoing = request({ ...target, method: body === undefined ? 'GET' : 'PUT', timeout: TIMEOUT_MS })
-      outgoing.on('error', reject).on('timeout', () => outgoing.destroy(new Error(`${path} timed out`)))
-      outgoing.end(body).on('response', (response) => {
-        const { statusCode, headers } = response
-        buffer(response).then((bytes) => {
-          if (statusCode !== 200) reject(new Error(`${this.product} ${path}: ${statusCode} ${bytes.toString()}`))
-          resolve({ body: bytes, index: String(headers['x-consul-index']), isFromCache: 'x-cache' in headers })
-        }, reject)
-      })
-    })
+    const outgoing = request({ ...target, method: body === undefined ? 'GET' : 'PUT', timeout: TIMEOUT_MS })
+    outgoing.on('timeout', () => outgoing.destroy(new Error(`${path} timed out`))).end(body)
+    const [response] = (await once(outgoing, 'response')) as [IncomingMessage]
+    const { statusCode, headers } = response
+    const bytes = await buffer(response)
+    if (statusCode !== 200) throw new Error(`${this.product} ${path}: ${statusCode} ${bytes.toString()}`)
+    return { body: bytes, index: String(headers['x-consul-index']), isFromCache: 'x-cache' in headers }
   }
 
   /** Sends a GET, and parses the response. */

@@ -5,9 +5,8 @@ import type { StrongRange } from 'hearsay/plugins'
 import { decodeValue, encodeValue, type KvValue } from './entry.ts'
 
 const MAX_STORED_KEY_BYTES = 512
-const HEAD_LENGTH = 116
-/** Matches the first code points of a key. An overlong key is stored as this prefix plus a hash. */
-const HEAD = new RegExp(`^[^]{${HEAD_LENGTH}}`, 'u')
+/** Matches the first 116 code points of a key. An overlong key is stored as this prefix plus a hash. */
+const HEAD = /^[^]{116}/u
 
 /**
  * Maps a KV key to its key in the gossip store. If `key` is too long or contains NUL, the result is a shortened key
@@ -58,5 +57,5 @@ function decodeRecord(key: string, bytes: Uint8Array): KvRecord {
 }
 
 function headOf(key: string): string {
-  return key.length <= HEAD_LENGTH ? key : (HEAD.exec(key)?.[0] ?? key)
+  return HEAD.exec(key)?.[0] ?? key
 }
