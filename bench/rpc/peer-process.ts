@@ -5,10 +5,11 @@ import type { RequestListener } from 'node:http'
 import { Agent, createServer, request } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { createNode } from 'hearsay'
+import { ring } from 'hearsay/plugins'
 import { serveParent } from '../support/forked-process.ts'
 
 /** The way that two processes talk. */
-export type Contestant = 'node:https' | 'hearsay'
+export type Contestant = 'node:https' | 'request' | 'ring request'
 
 /** A command for one of the two processes. Each responds with a string. */
 export type Command =
@@ -36,8 +37,9 @@ async function serve(contestant: Contestant): Promise<string> {
     await once(server.listen(0, '127.0.0.1'), 'listening')
     return String((server.address() as AddressInfo).port)
   }
-  const node = await createNode({ name: 'server', bind: '127.0.0.1:0', key: KEY })
-  node.handle('echo', (payload) => payload)
+  const node = await createNode({ name: 'server', bind: '127.0.0.1:0', key: KEY, plugins: [ring()] })
+  if (contestant === 'request') node.handle('echo', (payload) => payload)
+  else await node.ring('echo', { codec: 'bytes', handle: (_key, payload) => payload }).ready()
   return node.address
 }
 
@@ -52,9 +54,12 @@ async function connect(contestant: Contestant, address: string): Promise<typeof 
           .end(payload),
       )
   }
-  const node = await createNode({ name: 'client', bind: '127.0.0.1:0', join: address, key: KEY })
+  const node = await createNode({ name: 'client', bind: '127.0.0.1:0', join: address, key: KEY, plugins: [ring()] })
   await node.ready()
-  return (payload) => node.request('server', 'echo', payload)
+  if (contestant === 'request') return (payload) => node.request('server', 'echo', payload)
+  const echo = node.ring('echo', { codec: 'bytes', weight: 0 })
+  let keys = 0
+  return (payload) => echo.request(`key ${keys++ % 1000}`, payload)
 }
 
 async function callRepeatedly({ requests, concurrency, bytes }: Extract<Command, { type: 'call' }>): Promise<void> {

@@ -11,9 +11,10 @@ const SCRIPT = builtScript('bench/rpc/peer-process.js')
 /** The bytes of all requests in a round. */
 const ROUND_BYTES = 50e6
 const LOADS = [
-  { name: 'request: one at a time', concurrency: 1, typicalBytes: 10_000 },
-  { name: 'request: 64 at a time', concurrency: 64, typicalBytes: 100 },
-]
+  { name: 'request: one at a time', by: 'request', concurrency: 1, typicalBytes: 10_000 },
+  { name: 'request: 64 at a time', by: 'request', concurrency: 64, typicalBytes: 100 },
+  { name: 'ring: request, one at a time', by: 'ring request', concurrency: 1, typicalBytes: 100 },
+] as const
 
 export const part: Part = async (bench) => {
   using authority = await CertificateAuthority.create(findPeer('openssl') ?? 'openssl')
@@ -26,8 +27,9 @@ export const part: Part = async (bench) => {
     await client.request({ type: 'connect', contestant, address: await server.request({ type: 'serve', contestant }) })
     return async (call) => (await cpuMicrosecondsOf([client, server], () => client.request(call))) / call.requests
   }
-  const [ours, theirs] = await Promise.all([connect('hearsay'), connect('node:https')])
-  for (const { name, concurrency, typicalBytes } of LOADS)
+  const theirs = await connect('node:https')
+  for (const { name, by, concurrency, typicalBytes } of LOADS.filter((load) => bench.wants(load.name))) {
+    const ours = await connect(by)
     for (const bytes of bench.sizes(name, typicalBytes)) {
       const requests = concurrency * Math.ceil(Math.min(bench.isQuick ? 100 : 5000, ROUND_BYTES / bytes) / concurrency)
       const call = { type: 'call', requests, concurrency, bytes } as const
@@ -36,4 +38,5 @@ export const part: Part = async (bench) => {
         round: () => theirs(call),
       })
     }
+  }
 }

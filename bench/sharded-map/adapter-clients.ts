@@ -1,3 +1,5 @@
+import { createRequire } from 'node:module'
+import { promisify } from 'node:util'
 import { redisStorage } from '@better-auth/redis-storage'
 import KeyvRedis from '@keyv/redis'
 import { ThrottlerStorageRedisService } from '@nest-lab/throttler-storage-redis'
@@ -7,6 +9,7 @@ import type { Options, Store } from 'express-rate-limit'
 import { hearsayStorage } from 'hearsay/better-auth'
 import { RateLimitStore } from 'hearsay/express-rate-limit'
 import { SessionStore } from 'hearsay/express-session'
+import { createStore } from 'hearsay/fastify-rate-limit'
 import { KeyvStore } from 'hearsay/keyv'
 import { ThrottlerStore } from 'hearsay/nestjs-throttler'
 import type { ShardedMap } from 'hearsay/plugins'
@@ -34,6 +37,14 @@ const HOUR_S = 3600
 const HOUR_MS = 1000 * HOUR_S
 const LIMIT = { points: 1e9, duration: HOUR_S }
 
+type FastifyStore = InstanceType<ReturnType<typeof createStore>>
+/** The package has no types for this class. */
+const FastifyRedisStore = createRequire(import.meta.url)('@fastify/rate-limit/store/RedisStore') as new (
+  continueExceeding: boolean,
+  exponentialBackoff: boolean,
+  redis: Redis,
+) => FastifyStore
+
 const ioredis = (url: string): Redis => new Redis(url, { enableAutoPipelining: true })
 const done = async (work: unknown): Promise<boolean> => (await work, true)
 
@@ -46,6 +57,7 @@ export type AdapterName =
   | 'express-rate-limit'
   | 'rate-limiter-flexible'
   | '@nestjs/throttler'
+  | '@fastify/rate-limit'
 
 /** The adapters, by the name of their library. */
 export const ADAPTERS: Readonly<Record<AdapterName, Adapter>> = {
@@ -72,6 +84,10 @@ export const ADAPTERS: Readonly<Record<AdapterName, Adapter>> = {
   'rate-limiter-flexible': {
     hearsay: (map) => flexible(new RateLimiterHearsay({ ...LIMIT, storeClient: map })),
     redis: (url) => flexible(new RateLimiterRedis({ ...LIMIT, storeClient: ioredis(url) })),
+  },
+  '@fastify/rate-limit': {
+    hearsay: (map) => fastify(new (createStore(map))({})),
+    redis: (url) => fastify(new FastifyRedisStore(false, false, ioredis(url))),
   },
   '@nestjs/throttler': {
     hearsay: (map) => throttler(new ThrottlerStore(map)),
@@ -107,6 +123,13 @@ async function limits(store: Store): Promise<Client> {
 
 function flexible(limiter: Pick<RateLimiterAbstract, 'consume'>): Client {
   return { increment: async (key) => (await limiter.consume(key)).consumedPoints }
+}
+
+function fastify(store: FastifyStore): Client {
+  const count = promisify<string, { current: number } | undefined>((key, callback) =>
+    store.incr(key, callback, HOUR_MS, LIMIT.points),
+  )
+  return { increment: async (key) => (await count(key))?.current ?? 0 }
 }
 
 function throttler(storage: ThrottlerStorage): Client {

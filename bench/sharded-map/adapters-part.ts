@@ -5,8 +5,13 @@ import { MapCluster } from './map-cluster.ts'
 import type { Load } from './member-process.ts'
 
 const STORES: readonly AdapterName[] = ['express-session', 'Keyv', 'unstorage', 'Better Auth']
-const LIMITERS: readonly AdapterName[] = ['express-rate-limit', 'rate-limiter-flexible', '@nestjs/throttler']
-const OPERATIONS = 12_000
+const LIMITERS: readonly AdapterName[] = [
+  'express-rate-limit',
+  'rate-limiter-flexible',
+  '@fastify/rate-limit',
+  '@nestjs/throttler',
+]
+const OPERATIONS = 10_000
 
 export const part: Part = async (bench) => {
   await using ours = await MapCluster.hearsay()
