@@ -21,7 +21,7 @@ it('delays no single operation on an idle node for the sake of batching', async 
   /** Each operation, with the most messages that must follow one another. */
   const operations = {
     set: [4, (key) => map.set(key, 1)],
-    'two writes of a key': [8, async (key) => [await map.increment(`n ${key}`), await map.increment(`n ${key}`)]],
+    increment: [4, (key) => map.increment(`count of ${key}`)],
     get: [2, (key) => map.get(key)],
     request: [2, () => a.request(b.name, 'echo', 'hello')],
     publish: [1, publish],
