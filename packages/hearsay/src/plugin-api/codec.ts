@@ -137,6 +137,8 @@ const CODECS: Readonly<Record<CodecName, Codec<unknown>>> = {
   structured: { encode: encodeStructured, decode: decodeStructured },
 }
 
+const BRIEF: Codec<unknown> = { encode: encodeBriefly, decode: decodeStructured }
+
 /**
  * Returns the codec for a `codec` option.
  * @throws {HearsayError} `ERR_BAD_OPTION`.
@@ -229,7 +231,7 @@ function asynchronousCodec(): HearsayError {
 export function encodeValue(codec: Codec<unknown>, value: unknown): Uint8Array {
   let encoded: unknown
   try {
-    encoded = codec === CODECS.structured ? encodeBriefly(value) : codec.encode(value)
+    encoded = codec.encode(value)
   } catch (cause) {
     if (cause instanceof HearsayError) throw cause
     throw new HearsayError('ERR_BAD_OPTION', `cannot encode the value: ${errorMessage(cause)}`, { cause })
@@ -237,6 +239,14 @@ export function encodeValue(codec: Codec<unknown>, value: unknown): Uint8Array {
   if (typeof encoded === 'string') return encodeText(encoded)
   if (isUint8Array(encoded)) return encoded
   throw badOption(`the codec returned a value of type ${typeof encoded}: encode() must return a string or a Uint8Array`)
+}
+
+/**
+ * Like {@link encodeValue}, but also the `'structured'` codec reuses its buffer. Copy the result before anything else is
+ * encoded.
+ */
+export function encodeForCopy(codec: Codec<unknown>, value: unknown): Uint8Array {
+  return encodeValue(codec === CODECS.structured ? BRIEF : codec, value)
 }
 
 function encodeText(text: string): Uint8Array {

@@ -23,8 +23,13 @@ const NODE_BUFFER = Reflect.get(globalThis, 'Buffer') as
 
 const encoder = new TextEncoder()
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
-/** Undefined while it is in use, because a getter or a `toJSON()` may encode another value. */
-let spareWriter: ValueWriter | undefined
+
+/** Holds a buffer between two values. It is empty meanwhile, because a getter or a `toJSON()` may encode another value. */
+interface Spare {
+  writer: ValueWriter | undefined
+}
+const FOR_COPIES: Spare = { writer: undefined }
+const FOR_VIEWS: Spare = { writer: undefined }
 
 /** The type tags. The first byte of an encoded value is either a type tag or an index into `CONSTANTS`. */
 const TYPES = {
@@ -80,22 +85,26 @@ const CONSTANTS: readonly unknown[] = [undefined, null, false, true]
  * const payload = encodeStructured({ at: new Date(0) })
  */
 export function encodeStructured(value: unknown): Uint8Array {
-  return encodeBriefly(value).slice()
+  return encodeWith(FOR_COPIES, value, false).slice()
 }
 
-/** Like {@link encodeStructured}, but the result is valid only until the next value is encoded. */
-export function encodeBriefly(value: unknown, isExact = false): Uint8Array {
-  const writer = spareWriter?.reset(value) ?? new ValueWriter(value)
-  spareWriter = undefined
+/** Like {@link encodeStructured}, but the result is valid only until the next call. */
+export function encodeBriefly(value: unknown): Uint8Array {
+  return encodeWith(FOR_VIEWS, value, false)
+}
+
+function encodeWith(spare: Spare, value: unknown, isExact: boolean): Uint8Array {
+  const writer = spare.writer?.reset(value) ?? new ValueWriter(value)
+  spare.writer = undefined
   write(value, writer, 0, isExact)
   const bytes = writer.view()
-  if (bytes.length <= MAX_REUSED_BYTES) spareWriter = writer.reset(undefined)
+  if (bytes.length <= MAX_REUSED_BYTES) spare.writer = writer.reset(undefined)
   return bytes
 }
 
 /** Like {@link encodeStructured}, but rejects errors and class instances, because their classes are not preserved. */
 export function encodeExact(value: unknown): Uint8Array {
-  return encodeBriefly(value, true).slice()
+  return encodeWith(FOR_COPIES, value, true).slice()
 }
 
 /**

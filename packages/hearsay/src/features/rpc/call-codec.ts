@@ -7,7 +7,7 @@ import {
   type Decoded,
   decodeValue,
   type Encodable,
-  encodeValue,
+  encodeForCopy,
   resolveCodec,
 } from '../../plugin-api/codec.ts'
 import { checkOpening, type Handle, HandlerHandle } from '../../plugin-api/handle.ts'
@@ -85,7 +85,7 @@ function partCodec(option: CodecOption = 'bytes', what: string): PartCodec {
   return {
     encode(value) {
       if (value === undefined && typeof option === 'string') return new Uint8Array(0)
-      const bytes = encodeValue(codec, value)
+      const bytes = encodeForCopy(codec, value)
       return bytes === value ? bytes : new Uint8Array(bytes)
     },
     decode: (payload) => (hasUndefined && payload.length === 0 ? undefined : decodeValue(codec, payload, what)),

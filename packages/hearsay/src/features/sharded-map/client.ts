@@ -1,4 +1,4 @@
-import { copyString, HearsayError, randomUint48, Slab } from 'hearsay-common'
+import { copyString, HearsayError, randomUint48 } from 'hearsay-common'
 import { Waiters, type WaitOptions } from 'hearsay-common/io'
 import { packTraceContext, type TraceContext } from '../../core/trace-context.ts'
 import { DEFAULT_TIMEOUT_MS, emptyRing, NOT_JOINED, REQUESTS } from '../ring/index.ts'
@@ -48,7 +48,6 @@ const MAX_QUEUED = { perKey: 50_000, total: 250_000 } as const
  * them would otherwise starve timers and sockets.
  */
 const LOCAL_PER_TURN = 256
-const SLAB = new Slab()
 const NONE: readonly never[] = []
 
 /** How an operation waits. */
@@ -80,10 +79,8 @@ class Call {
   hasEnded = false
 
   constructor(key: string, operation: Operation, options: CallOptions, trace: TraceContext | undefined, now: number) {
-    // The argument is copied, because a codec may return the caller's own buffer.
-    const { argument } = operation
     this.key = isRead(operation) ? key : copyString(key) // this node may store it
-    this.operation = typeof argument === 'object' ? { ...operation, argument: SLAB.copy(argument) } : operation
+    this.operation = operation
     this.options = options
     this.trace = trace
     this.startedAt = now
@@ -182,7 +179,7 @@ export class MapClient {
     return response
   }
 
-  /** Runs an operation, and resolves with its response. */
+  /** Runs an operation, and resolves with its response. A value in the operation must never change afterward. */
   run(key: string, operation: Operation, options: CallOptions): Promise<Uint8Array> {
     const { node, ownership, counters } = this.#holder.context
     counters.requests++

@@ -12,11 +12,12 @@ import {
   type Rule,
   type Rules,
   SIGNAL,
+  Slab,
 } from 'hearsay-common'
 import type { ReadyCheck, WaitOptions } from 'hearsay-common/io'
 import type { LeaveOptions, UnconfirmedState } from '../../node/leave.ts'
 import { graceOf } from '../../node/startup/protocol/env.ts'
-import { encodeValue } from '../../plugin-api/codec.ts'
+import { encodeForCopy } from '../../plugin-api/codec.ts'
 import type { Context } from '../../plugin-api/context.ts'
 import { Handle } from '../../plugin-api/handle.ts'
 import type { BackupOptions, BackupReader, BackupResult, BackupWriter } from '../backup/index.ts'
@@ -60,6 +61,7 @@ const GET = plain(OPERATIONS.get)
 const PEEK = plain(OPERATIONS.peek)
 const USE = plain(OPERATIONS.use)
 const NO_OPTIONS = {}
+const SLAB = new Slab()
 const TTL: Rule = [numbers(1, MAX_TTL_MS), choices(Infinity)]
 const VERSION = integers(CONDITIONS.notDestroyed + 1)
 const WAIT: Rules<RequestOptions> = { signal: SIGNAL, timeoutMs: numbers(1, MAX_TIMEOUT_MS) }
@@ -181,12 +183,12 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     return this.isClosed ? Promise.reject(this.closedError()) : this.#counters.run(key, operation, limits)
   }
 
-  /** @internal The result is valid until the next call. @throws {HearsayError} */
+  /** @internal @throws {HearsayError} */
   encode(value: T): Uint8Array {
     if (value === undefined) throw badOption('the value is undefined: call delete() to remove a key')
-    const bytes = encodeValue(this.service.codec, value)
+    const bytes = encodeForCopy(this.service.codec, value)
     if (bytes.length > MAX_COPIED_BYTES) throw tooLarge(bytes.length)
-    return bytes
+    return SLAB.copy(bytes) // also because a codec may return the caller's own buffer
   }
 
   /** @internal Waits for some work, but resolves after a time even if the work goes on. */
