@@ -8,7 +8,7 @@ import { decodeUtf8 } from './utf8.ts'
 /** The most bytes of a varint. */
 export const MAX_VARINT_BYTES = 8
 /** The range of four bytes of a varint. Below it, arithmetic needs no floating point. */
-const HALF = 2 ** 28
+const HALF = 1 << 28
 
 /** Returns the number of bytes that {@link writeVarint} writes for `value`. */
 export function varintLength(value: number): number {

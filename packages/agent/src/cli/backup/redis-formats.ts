@@ -36,7 +36,7 @@ function whole(rest: string, fromPrefix: string, separator: string): string {
 
 /** A route with its own limit has keys such as `POST/login-10.0.0.7`. Both its path and a custom key can have a `-`. */
 function placeFastifyCount(rest: string, fromPrefix: string, toPrefix = 'fastify'): [prefix: string, key: string] {
-  const named = /([A-Z,]+)(\/.*)-$/s.exec(fromPrefix)
+  const named = /(?<![A-Z,])([A-Z,]{1,64})(\/.{0,1024})-$/s.exec(fromPrefix)
   if (named !== null) return [`${toPrefix} ${named[1]} ${named[2]}`, rest]
   const [, method, url = '', client] = /^([A-Z,]+)(\/.*)-([^-]*)$/s.exec(rest) ?? []
   if (client === undefined) return [toPrefix, rest]
