@@ -39,7 +39,7 @@ export abstract class System implements AsyncDisposable {
   }
 
   protected async stop(...processes: readonly (Client | PeerServer)[]): Promise<void> {
-    await Promise.all(processes.map((child) => this.processes.delete(child) && child.kill()))
+    await Promise.all(processes.filter((child) => this.processes.delete(child)).map((child) => child.kill()))
   }
 
   protected newFolder(): string {

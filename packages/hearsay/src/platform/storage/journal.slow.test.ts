@@ -120,7 +120,7 @@ describe('the journal', () => {
     const folder = newFolder()
     writeFileSync(join(folder, FILE), recorded)
     const storage = await openStorage(folder)
-    const found = Array.from(storage.entries(''), ([key, record]) => `${key}=${Buffer.from(record)}`)
+    const found = Array.from(storage.entries(''), ([key, record]) => `${key}=${Buffer.from(record).toString()}`)
     await storage.close()
     expect(found).toEqual(['a=in the tree', 'b=replaced', 'd=', 'e=added', '😀=added'])
     expect(readFileSync(join(folder, FILE)).equals(recorded)).toBe(true)

@@ -1,8 +1,7 @@
 import { crc32 } from 'node:zlib'
 import type { StorageWrite } from '../../core/record-storage.ts'
 import { JOURNAL_PREFIX } from './lmdb-codec.ts'
-import type { LmdbDatabase } from './lmdb-file.ts'
-import { JOURNAL_LAYOUT, LAYOUT, LAYOUT_KEY } from './lmdb-layout.ts'
+import { JOURNAL_LAYOUT, LAYOUT, LAYOUT_KEY, type LmdbDatabase } from './lmdb-layout.ts'
 import { corruptError } from './lmdb-pages.ts'
 import { type FileWrite, pack, unpack } from './packed-writes.ts'
 import { type StorageEntry, WriteBuffer } from './write-buffer.ts'
@@ -11,7 +10,7 @@ import { type StorageEntry, WriteBuffer } from './write-buffer.ts'
 export interface Transaction {
   readonly writes: readonly FileWrite[]
   /** Call it once reads of the file see the transaction. */
-  onCommitted(): void
+  readonly onCommitted: () => void
 }
 
 /** The key below all rows of the journal, and above all records. */

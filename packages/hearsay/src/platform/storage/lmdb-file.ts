@@ -3,7 +3,7 @@ import { dirname, join, resolve } from 'node:path'
 import { HearsayError } from 'hearsay-common'
 import { fileError, PRIVATE_FILE_MODE } from 'hearsay-common/io'
 import { checkPeerVersion, flushFolder, optionalDependencyError } from 'hearsay-common/node'
-import type { RootDatabase, RootDatabaseOptions } from 'lmdb'
+import type { RootDatabaseOptions } from 'lmdb'
 import type { Lock } from '../../host/host.ts'
 import { RECORDS_FILE } from '../../plugin-api/shared-folder.ts'
 import { openOnThread, type ThreadWriter } from './commit-thread.ts'
@@ -12,11 +12,8 @@ import { tryLock } from './folder-lock.ts'
 import { Journal } from './journal.ts'
 import { keyEncoder, recordEncoder } from './lmdb-codec.ts'
 import { assertIntact, inUseError } from './lmdb-integrity.ts'
-import { assertLayout, LAYOUT, LAYOUT_KEY } from './lmdb-layout.ts'
+import { assertLayout, LAYOUT, LAYOUT_KEY, type LmdbDatabase } from './lmdb-layout.ts'
 import { loadSystemCalls } from './system-calls.ts'
-
-/** An open LMDB database. All keys are strings, except for the binary key of the layout version. */
-export type LmdbDatabase = RootDatabase<Uint8Array, string | Uint8Array>
 
 /** A database and the resources that close with it. */
 export interface OpenDatabase {

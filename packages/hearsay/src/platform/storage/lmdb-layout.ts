@@ -1,4 +1,8 @@
 import { HearsayError } from 'hearsay-common'
+import type { RootDatabase } from 'lmdb'
+
+/** An open LMDB database. All keys are strings, except for the binary keys of the layout version and the journal. */
+export type LmdbDatabase = RootDatabase<Uint8Array, string | Uint8Array>
 
 /** The version of the file layout, including the format of the records. */
 export const LAYOUT = 2

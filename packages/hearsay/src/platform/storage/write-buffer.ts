@@ -68,8 +68,10 @@ export class WriteBuffer {
       }
       if (!isReplaced) yield entry
     }
-    for (; !next.done && (to === undefined || next.value[0] < to); next = written.next())
+    for (; !next.done; next = written.next()) {
+      if (to !== undefined && next.value[0] >= to) return
       if (next.value[1] !== undefined) yield next.value as StorageEntry
+    }
   }
 
   #isDeletion(key: string, record: Uint8Array): boolean {
