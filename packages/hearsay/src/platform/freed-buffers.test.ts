@@ -10,7 +10,7 @@ it.for([true, false])('frees no buffer that a value still uses, with encryption:
   await using b = await createNode({ ...options, join: a.address, plugins: [shardedMap()] })
   const maps = [a, b].map((node) => node.shardedMap('m', { codec: 'bytes' }))
   await Promise.all(maps.map((map) => map.ready()))
-  const { free } = SocketHost.prototype
+  const free = Reflect.get(SocketHost.prototype, 'free')
   let freedBytes = 0
   const spy = vi.spyOn(SocketHost.prototype, 'free').mockImplementation(function (this: SocketHost, bytes) {
     const { length } = bytes

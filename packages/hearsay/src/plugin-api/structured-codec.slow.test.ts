@@ -177,14 +177,14 @@ describe('the structured codec', () => {
   })
 })
 it('encodes a value whose getter encodes another one, although both share a buffer', () => {
-  const text = 'é'.repeat(100) + 'x'.repeat(100)
+  const mixed = 'é'.repeat(100) + 'x'.repeat(100)
   const outer = {
-    first: text,
+    first: mixed,
     get inner() {
       return encodeStructured('y'.repeat(300))
     },
   }
   const bytes = encodeStructured(outer)
   encodeStructured('z'.repeat(1000))
-  expect(decodeStructured(bytes)).toEqual({ first: text, inner: outer.inner })
+  expect(decodeStructured(bytes)).toEqual({ first: mixed, inner: outer.inner })
 })
