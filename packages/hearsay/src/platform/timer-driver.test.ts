@@ -46,7 +46,7 @@ describe('PausableClock', () => {
 describe('TimerDriver', () => {
   it('does not wake up for a timeout that a datagram has cleared', async () => {
     let reads = 0
-    const { driver: timers, seen } = driver(new PausableClock(() => 0 * reads++))
+    const { driver: timers, seen } = driver(new PausableClock(() => (reads++, 0)))
     const timeout = timers.setTimer(5, 1, 0)
     timers.setTimer(60_000, 2, 0)
     timers.handleDatagram(() => timers.clearTimer(timeout))
