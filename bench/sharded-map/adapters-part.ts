@@ -11,7 +11,7 @@ const LIMITERS: readonly AdapterName[] = [
   '@fastify/rate-limit',
   '@nestjs/throttler',
 ]
-const OPERATIONS = 10_000
+const OPERATIONS = 8000
 
 export const part: Part = async (bench) => {
   await using ours = await MapCluster.hearsay()

@@ -6,9 +6,9 @@ import { MapCluster } from './map-cluster.ts'
 import type { Load } from './member-process.ts'
 
 const IN_FLIGHT = 64
-const OPERATIONS = 30_000
+const OPERATIONS = 20_000
 /** The bytes of all values in a round. */
-const ROUND_BYTES = 60e6
+const ROUND_BYTES = 40e6
 const SMALL_BYTES = 200
 
 export const part: Part = async (bench) => {
@@ -23,22 +23,23 @@ export const part: Part = async (bench) => {
     if (!bench.wants(work.name)) return
     const load = { prefix, keys: 10_000, bytes: SMALL_BYTES, count: OPERATIONS, inFlight: IN_FLIGHT, ...given }
     if (bench.isQuick) load.count = Math.min(load.count, 500)
-    const onAll = (cluster: MapCluster, type: 'set' | 'delete'): Promise<number> =>
-      cluster.run({ ...load, type, count: load.keys, inFlight: IN_FLIGHT })
+    const on = (cluster: MapCluster, type: 'set' | 'delete', count: number): Promise<number> =>
+      cluster.run({ ...load, type, count, inFlight: 4 * IN_FLIGHT })
     const roundOf = (cluster: MapCluster) => async (): Promise<number> => {
-      if (load.type === 'delete') await onAll(cluster, 'set')
-      return cluster.run(load)
+      const cost = await cluster.run(load)
+      if (load.type === 'delete') await on(cluster, 'set', load.count)
+      return cost
     }
-    const clusters = load.type === 'delete' ? [] : [ours, plain, secure]
+    const clusters = [ours, plain, secure]
     const isBatched = load.inFlight > 1
-    for (const cluster of load.type === 'increment' ? [] : clusters) await onAll(cluster, 'set')
+    for (const cluster of load.type === 'increment' ? [] : clusters) await on(cluster, 'set', load.keys)
     await bench.compare(
       { ...work, via: 'library' },
       roundOf(ours),
       { name: 'Redis', round: roundOf(plain), target: isBatched ? 1.5 : 2 },
       { name: 'Redis, TLS, WAIT', round: roundOf(secure), target: isBatched ? 0.5 : 2 },
     )
-    for (const cluster of clusters) await onAll(cluster, 'delete')
+    for (const cluster of clusters) await on(cluster, 'delete', load.keys)
   }
 
   for (const bytes of bench.sizes('values', 1000)) {
@@ -49,7 +50,7 @@ export const part: Part = async (bench) => {
         { type, bytes, count, keys: Math.ceil(count / 4) },
       )
   }
-  for (const keys of bench.sizes('keys', 1000)) {
+  for (const keys of bench.sizes('keys', 700)) {
     const size = { size: keys, of: 'keys' }
     await compare({ name: 'map: set with a TTL', ...size }, { type: 'set', keys, ttlMs: 3_600_000 })
     await compare({ name: 'map: get', ...size }, { type: 'get', keys })

@@ -117,7 +117,7 @@ function operationOf(
   if (type === 'entries')
     return async () => {
       const found = await client.entries(prefix)
-      return found.filter(([key, value]) => value === valueOf(Number(key.slice(prefix.length)))).length === keys
+      return found.length === keys && found.every(([key, value]) => value === valueOf(Number(key.slice(prefix.length))))
     }
   const totals: number[] = []
   return async (i) => {

@@ -5,7 +5,7 @@ import type { System } from './systems.ts'
 const IN_FLIGHT = 100
 /** Enough to fill a system quickly, where that is not measured. */
 const BULK_IN_FLIGHT = 2000
-const OPERATIONS = 10_000
+const OPERATIONS = 5000
 /** The rounds of a row, including the one that warms up. */
 const ROUNDS = 4
 

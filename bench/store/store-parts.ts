@@ -29,7 +29,7 @@ async function compareStore(bench: Bench, feature: string, isDurable: boolean): 
   const empty = [await ours.residentBytes(false), await ours.residentBytes(true)]
   const emptyRedis = await redis.residentBytes()
   const sets = await warmUp(bench, ours, redis)
-  const sizes = bench.sizes('store', 3000)
+  const sizes = bench.sizes('store', 2000)
   for (const size of sizes) {
     await compareWrites(bench, feature, size, sets, name)
     await bench.compare(workOf(read, size), () => sets[0].read(), { name, round: () => sets[1].read() })
@@ -52,7 +52,7 @@ async function compareMapWrites(bench: Bench): Promise<void> {
   await using redis = new RedisSystem()
   await Promise.all([ours.start(3), redis.start({ isDurable: true, hasReplica: true })])
   const sets = await warmUp(bench, ours, redis)
-  for (const size of bench.sizes('stored map', 2000))
+  for (const size of bench.sizes('stored map', 1000))
     await compareWrites(bench, 'stored map', size, sets, 'Redis, appendfsync always')
 }
 
@@ -61,7 +61,7 @@ async function compareRestarts(bench: Bench): Promise<void> {
   await using redis = new RedisSystem()
   await Promise.all([ours.start(1), redis.start({ isDurable: true, hasReplica: false })])
   const sets = await warmUp(bench, ours, redis)
-  for (const size of bench.sizes('stored map', 2000)) {
+  for (const size of bench.sizes('stored map', 1000)) {
     for (const set of sets) await set.growTo(size)
     await bench.compare(
       { ...workOf('stored map: restart', size), unit: 'ms', items: size },
