@@ -56,8 +56,13 @@ export const part: Part = async (bench) => {
     await compare({ name: 'map: get', ...size }, { type: 'get', keys })
     await compare({ name: 'map: delete', ...size }, { type: 'delete', keys, count: Math.min(keys, OPERATIONS) })
   }
-  for (const keys of bench.sizes('counters', 1))
-    await compare({ name: 'map: increment', size: keys, of: 'keys' }, { type: 'increment', keys })
+  // These differ in contention, and not in size: the callers of one key share a request.
+  for (const [keys, what] of [
+    [1, 'one key'],
+    [10, '10 keys'],
+    [100, '100 keys'],
+  ] as const)
+    await compare({ name: `map: increment ${what}`, size: IN_FLIGHT, of: 'callers' }, { type: 'increment', keys })
   for (const keys of bench.sizes('scans', 500))
     for (const type of ['getMany', 'entries'] as const)
       await compare(
