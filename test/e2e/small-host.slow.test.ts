@@ -11,13 +11,13 @@ const SCRIPT = builtScript('test/e2e/small-host-process.js')
 
 // regression: small-container-holds-a-quarter-of-the-promised-sessions
 it.each([1, 64])(
-  'holds 50,000 sessions in the heap of a 512 MB container, with %i MiB for young objects',
+  'holds 100,000 sessions in the heap of a 512 MB container, with %i MiB for young objects',
   async (young) => {
     const flags = ['--max-old-space-size=256', `--max-semi-space-size=${young}`, '--expose-gc']
     const { stdout } = await runProgram(process.execPath, [...flags, SCRIPT, 'fill'], { timeoutMs: 120_000 })
     const { count, bytes, heapBytes } = JSON.parse(stdout) as { count: number; bytes: number; heapBytes: number }
-    expect(count).toBeGreaterThan(50_000)
-    expect(bytes / 2 ** 20).toBeCloseTo(25.6, 1)
+    expect(count).toBeGreaterThan(100_000)
+    expect(bytes / 2 ** 20).toBeCloseTo(51.2, 1)
     expect(heapBytes / bytes, 'maxBytes counts all of the memory').toBeLessThan(1.2)
   },
   150_000,
