@@ -19,7 +19,7 @@ jobs:
       matrix:
         # The shards of test/verify/shards.ts, and the three checks that are longer than a shard.
         shard:
-          [random-faults, attacks, large-clusters, protocols, bad-input, real-faults, processes, quorum, strong-store, peers, release, load, planner, speed, rivals, papers-epidemics, papers-detection, papers-overlays, papers-systems, case-studies, large-studies, lab-examples, sharded-map-full, sharded-map-storms, soak]
+          [random-faults, attacks, large-clusters, protocols, bad-input, real-faults, processes, quorum, strong-store, peers, release, load, planner, speed, scaling, rivals, papers-epidemics, papers-detection, papers-overlays, papers-systems, case-studies, large-studies, lab-examples, sharded-map-full, sharded-map-storms, soak]
     steps:
       - uses: actions/checkout@v4
         with:

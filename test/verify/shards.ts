@@ -11,7 +11,7 @@ export const MAX_SHARD_MS: number = 30 * 60_000
 
 const shard = (concurrency: number, names: string): Shard => ({ concurrency, checks: names.trim().split(/\s+/) })
 
-/** The shards, by name. Their total should be at most 150 minutes on two cores, and is about 280. */
+/** The shards, by name. Their total should be at most 150 minutes on two cores, and is about 305. */
 export const SHARDS: Readonly<Record<string, Shard>> = {
   'random-faults': shard(2, 'whole-node sharded-map deployments'), // the last one uses one core
   attacks: shard(1, 'byzantine hostile-peers'),
