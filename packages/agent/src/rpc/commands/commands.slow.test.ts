@@ -87,7 +87,7 @@ describe('Serf RPC commands', () => {
       Event: 'user',
       LTime: 2,
       Name: 'deploy',
-      Payload: Uint8Array.of(2),
+      Payload: Buffer.of(2),
       Coalesce: false,
     })
     expect(records).toContainEqual({ Event: 'member-update', Members: [(await a.ipc.members())[1]] })
