@@ -1,7 +1,7 @@
 import type { MessagePort } from 'node:worker_threads'
 import type { RootDatabase, RootDatabaseOptions } from 'lmdb'
 
-/** What the main thread gives the commit thread at its start. */
+/** The start-up data of the commit thread. */
 export interface CommitSetup {
   /** One word with the two flags. */
   readonly state: Int32Array
