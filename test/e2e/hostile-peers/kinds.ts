@@ -70,6 +70,7 @@ export const KINDS: Readonly<Record<string, Kind>> = {
       },
     ],
   },
+  'hearsay.node.describe': json('hearsay/doctor'),
   'hearsay.members.describe': json('hearsay/matrix', 'hearsay/topology'),
   'hearsay.topics.describe': json('hearsay/topics'),
   'hearsay.stores.describe': json('hearsay/cluster-stores'),
@@ -178,7 +179,6 @@ export const EXEMPT: Readonly<Record<'unread' | 'notSent' | 'afterNameConflict',
   notSent: [
     'hearsay.strong-store.lost-locks', // only the server of the embedded store, which is the hostile peer here
     ...'request nested borrow handoff claim delete served'.split(' ').map((name) => `hearsay.ring.${name}`),
-    'hearsay.node.describe',
     'hearsay.node.recover',
     'hearsay.builtIn',
     '_hearsay_find_payloads',
@@ -187,7 +187,6 @@ export const EXEMPT: Readonly<Record<'unread' | 'notSent' | 'afterNameConflict',
     'hearsay.yaml',
     'hearsay.interceptors',
     'hearsay.interruptedReady',
-    'hearsay.privateFiles',
     'hearsay.external-nodes',
   ],
   /** Votes of one datagram each, which can stop the agent by design. */

@@ -213,6 +213,50 @@ describe('the backup of a sharded map', () => {
     expect(await net.settle(restarted.size({ prefix: 'newer' }))).toBe(3000)
   })
 
+  it.for(['delete', 'clear'])('undoes no %s that follows the return of an older data directory', async (method) => {
+    const net = virtualNetwork({ plugins: [shardedMap()] })
+    const first = await net.createNode({ dataDir: '/data' })
+    const map = first.shardedMap('m')
+    await net.settle(Promise.all(KEYS.map((key) => map.set(key, 1))))
+    const disk = net.disk(first).clone()
+    await net.settle(Promise.all(KEYS.map((key) => map.set(key, 2))))
+    const chunks: Uint8Array[] = []
+    await net.settle(map.backup((chunk) => chunks.push(chunk)))
+    net.cutPower(first)
+    await net.advance(60_000)
+
+    const rolledBack = (await net.createNode({ dataDir: '/data', disk })).shardedMap('m')
+    await net.settle(rolledBack.ready())
+    await net.fastForward(3 * HOUR_MS)
+    await net.settle(method === 'clear' ? rolledBack.clear() : Promise.all(KEYS.map((key) => rolledBack.delete(key))))
+    await net.fastForward(3 * HOUR_MS)
+    expect(await net.settle(rolledBack.restore(() => chunks))).toMatchObject({ restored: 0, superseded: 200 })
+  })
+
+  it('adds the keys that an older data directory lacks, even after many restarts', async () => {
+    const net = virtualNetwork({ plugins: [shardedMap()] })
+    let node = await net.createNode({ dataDir: '/data' })
+    const fill = (name: string): Promise<unknown> => {
+      const map = node.shardedMap('m')
+      return net.settle(Promise.all(Array.from({ length: 3000 }, (_, i) => map.set(`${name}-${i}`, net.now))))
+    }
+    await fill('old')
+    const disk = net.disk(node).clone()
+    await net.fastForward(HOUR_MS)
+    await fill('newer')
+    const chunks: Uint8Array[] = []
+    await net.settle(node.shardedMap('m').backup((chunk) => chunks.push(chunk)))
+    net.cutPower(node)
+    node = await net.createNode({ dataDir: '/data', disk })
+    for (let restarts = 0; restarts < 10; restarts++) {
+      await fill('old')
+      net.cutPower(node)
+      await net.advance(1000)
+      node = await net.restart(node, { dataDir: '/data' })
+    }
+    expect(await net.settle(node.shardedMap('m').restore(() => chunks))).toMatchObject({ restored: 3000 })
+  })
+
   it('applies the logouts that an older data directory lacks, however often the map has restarted since', async () => {
     const net = virtualNetwork({ plugins: [shardedMap()] })
     let node = await net.createNode({ dataDir: '/data' })

@@ -109,8 +109,8 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
       })
       calls.handle(SCAN_METHOD, (payload, { from }) => {
         const reader = new ByteReader(payload)
-        const holder = maps.get(reader.text('a map name'))?.holder
-        return holder === undefined ? NOTHING : serveScan(holder, readScan(reader), from)
+        const map = maps.get(reader.text('a map name'))
+        return map === undefined ? NOTHING : serveScan(map.holder, map.service, readScan(reader), from)
       })
       calls.handle(CODEC_METHOD, (payload) => {
         const reader = new ByteReader(payload)

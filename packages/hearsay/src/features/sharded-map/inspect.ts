@@ -135,7 +135,7 @@ export async function writeMapKey(
  * await deleteMapKey(node, await findMap(node, 'plans'), 'asha')
  */
 export async function deleteMapKey(node: BaseNode & RpcApi, ring: RingDescription, key: string): Promise<boolean> {
-  return isYes(await new KeyOwner(node, ring, key).run(plain(OPERATIONS.revoke)))
+  return isYes(await new KeyOwner(node, ring, key).run(plain(OPERATIONS.delete)))
 }
 
 /**

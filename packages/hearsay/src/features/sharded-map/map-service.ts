@@ -266,7 +266,7 @@ export class MapService {
         const outcome =
           type === OPERATIONS.count
             ? this.#count(key, operation, entry, stamp, now)
-            : this.#apply(key, operation, entry, stamp, now)
+            : this.#apply(key, shard, operation, entry, stamp, now)
         if (writer.length + outcome.response.length > MAX_RESULT_BYTES - 8) break
         if ('entry' in outcome) {
           if (!isLazyBatch) this.assertStorable(shard)
@@ -358,7 +358,11 @@ export class MapService {
     for (const { type, argument } of operations) {
       if (isEvictable(type)) this.#holder.purpose ??= type === OPERATIONS.save ? 'sessions' : 'cache'
       if (isEvictable(type)) largest = Math.max(largest, (argument as Uint8Array).length)
-      else if (type === OPERATIONS.destroy || (this.#shards.mayBeSplit && mayDelete(type)))
+      else if (
+        type === OPERATIONS.destroy ||
+        type === OPERATIONS.delete ||
+        (this.#shards.mayBeSplit && type === OPERATIONS.count)
+      )
         this.#shards.eviction.limitTombstones(this.#shards.account.maxTombstones)
     }
     const keys = largest < 0 ? [] : crowdedKeys(shard, key, largest, this.#now)
@@ -376,7 +380,14 @@ export class MapService {
   }
 
   /** @param stored - The key's entry or tombstone, unless that has expired. */
-  #apply(key: string, operation: Operation, stored: Entry | undefined, dot: Dot, now: number): Outcome {
+  #apply(
+    key: string,
+    shard: LocalShard,
+    operation: Operation,
+    stored: Entry | undefined,
+    dot: Dot,
+    now: number,
+  ): Outcome {
     const { type, ttlMs, argument } = operation
     const current = stored?.isTombstone === true ? undefined : stored
     const existed = current === undefined ? NO : YES
@@ -401,23 +412,39 @@ export class MapService {
       if (!isNeeded) return { response: existed }
       return { response: YES, entry: new Entry(dot, current.value, now + ttlMs, current.use, now) }
     }
-    if (type === OPERATIONS.destroy || (type === OPERATIONS.revoke && this.#endsSession(key, current))) {
+    if (stored?.isFinal === true) return { response: NO }
+    if (type === OPERATIONS.destroy) {
       // A session that is absent here may exist on the other side of a partition, with an unknown TTL. The tombstone
       // then lasts for `ttlMs`, which is the longest TTL that the session store has used.
-      const isUnknown = current === undefined && type === OPERATIONS.destroy && this.#shards.mayBeSplit
-      const expiresAt = Math.max(current?.expiresAt ?? 0, now + MIN_TOMBSTONE_MS, isUnknown ? now + ttlMs : 0)
-      return stored?.isFinal === true ? { response: NO } : { response: existed, entry: new Entry(dot, null, expiresAt) }
+      const unknownUntil = this.#shards.mayBeSplit ? now + ttlMs : 0
+      return { response: existed, entry: this.#logoutOf(dot, current?.expiresAt ?? unknownUntil) }
     }
     // A session store uses a conditional delete only to remove an expired session. Such a delete leaves no tombstone,
     // because the other side of a partition may have renewed the session.
     if (this.#holder.purpose === 'sessions' && operation.condition === current?.version)
       return { response: YES, entry: undefined }
-    const entry = stored?.isFinal === true ? undefined : this.#holder.tombstones.create(dot) // the other side may have the key
+    const entry = this.tombstoneOf(key, shard, current, dot) // even for an absent key, which another copy may have
     return entry === undefined && current === undefined ? { response: NO } : { response: existed, entry }
   }
 
-  #endsSession(key: string, current: Entry | undefined): boolean {
-    return this.#holder.purpose === 'sessions' || this.signInRoleOf(key, current?.value) === 'session'
+  /**
+   * Returns what a client's deletion leaves of a key. The deletion of a session is a logout, whichever method asks for it.
+   * @param added - See `TombstonePolicy.createForRestore()`.
+   */
+  tombstoneOf(key: string, shard: LocalShard, current: Entry | undefined, dot: Dot, added = 0): Entry | undefined {
+    const { tombstones } = this.#holder
+    if (current !== undefined && this.roleOf(key, current) === 'session') return this.#logoutOf(dot, current.expiresAt)
+    return tombstones.createForRestore(dot, shard, added) ?? tombstones.create(dot)
+  }
+
+  #logoutOf(dot: Dot, sessionEnd: number): Entry {
+    return new Entry(dot, null, Math.max(sessionEnd, this.#now + MIN_TOMBSTONE_MS))
+  }
+
+  /** Sessions and cached values look alike, so an evictable entry is a session unless the map is known to be a cache. */
+  roleOf(key: string, entry: Pick<Entry, 'use' | 'value'>): SignInRole | undefined {
+    if (entry.use !== USES.unused && entry.use !== USES.used) return this.signInRoleOf(key, entry.value)
+    return this.#holder.purpose === 'cache' ? this.signInRoleOf(key, entry.value) : 'session'
   }
 
   /** See {@link signInRoleOf}. A value that cannot be decoded has no role. */
@@ -516,10 +543,6 @@ function startsCount({ type, condition }: Operation): boolean {
   return (
     type === OPERATIONS.count && (condition === COUNTS.add || condition === COUNTS.block || condition === COUNTS.set)
   )
-}
-
-function mayDelete(type: number): boolean {
-  return type === OPERATIONS.delete || type === OPERATIONS.revoke || type === OPERATIONS.count
 }
 
 function isEvictable(type: number): boolean {

@@ -103,7 +103,7 @@ class Restorer {
     const value = this.#encode(record)
     const isSame = sameBytes(value, current.value as Uint8Array)
     // A session that has changed may have been logged out by `regenerate()`, or by removing its user.
-    const currentRole = (): SignInRole | undefined => this.#roleOf({ key: record.key, use: current.use }, current.value)
+    const currentRole = (): SignInRole | undefined => this.#service.roleOf(record.key, current)
     const mayOverwrite = this.#request.overwrites && (this.#roleOf(record, value) ?? currentRole()) === undefined
     if (!mayOverwrite && !this.#isAsImported(record, current)) return isSame ? 'skipped' : 'superseded'
     const isRenewedHere = isSame && currentRole() === 'session' && current.expiresAt >= this.#expiryOf(record)
@@ -158,10 +158,8 @@ class Restorer {
     return growth > 0 && shards.account.exceeds(pool, shards.pending.bytes + growth)
   }
 
-  /** Sessions and cached values look alike, so an evictable entry is a session unless the map is known to be a cache. */
-  #roleOf({ key, use }: Pick<MapRecord, 'key' | 'use'>, value: Uint8Array | undefined): SignInRole | undefined {
-    const isSession = (use === USES.unused || use === USES.used) && this.#holder.purpose !== 'cache'
-    return isSession ? 'session' : this.#service.signInRoleOf(key, value)
+  #roleOf({ key, use }: MapRecord, value: Uint8Array): SignInRole | undefined {
+    return this.#service.roleOf(key, { use, value })
   }
 
   /** Returns whether a key still has the value that the record's import has given it before. */

@@ -1,6 +1,7 @@
 import { ByteWriter, Slab } from 'hearsay-common'
 import { writerFor } from '../ring/index.ts'
 import type { Holder } from './holder.ts'
+import type { MapService } from './map-service.ts'
 import type { LocalShard } from './protocol/replicated-shards.ts'
 import type { Entry } from './protocol/shard-copy.ts'
 import type { ScanRequest } from './scan.ts'
@@ -23,12 +24,17 @@ const ENTRIES = new ByteWriter(SLAB)
  * node cannot serve the first shard at the moment.
  * @throws {HearsayError} `ERR_UNAVAILABLE`
  */
-export async function serveScan(holder: Holder, request: ScanRequest, from: string): Promise<Uint8Array> {
+export async function serveScan(
+  holder: Holder,
+  service: MapService,
+  request: ScanRequest,
+  from: string,
+): Promise<Uint8Array> {
   const { host, run } = holder.context
   await new Promise<void>((resolve) => host.defer(resolve)) // or a scan of this node's own keys would starve its I/O
   if (holder.isClosed) return NOTHING
   host.reportLag()
-  const page = new PageBuilder(holder, request)
+  const page = new PageBuilder(holder, service, request)
   const refused = run(() => page.fill(from))
   const response = page.toBytes()
   const { shards, problems } = holder
@@ -43,6 +49,7 @@ class PageBuilder {
   /** Each resolves with whether the deletion of a shard's keys has committed. */
   readonly deletions: Promise<boolean>[] = []
   readonly #holder: Holder
+  readonly #service: MapService
   readonly #request: ScanRequest
   readonly #now: number
   readonly #maxBytes: number
@@ -52,7 +59,8 @@ class PageBuilder {
   #finished = 0
   #isCut = false
 
-  constructor(holder: Holder, request: ScanRequest) {
+  constructor(holder: Holder, service: MapService, request: ScanRequest) {
+    this.#service = service
     this.#holder = holder
     this.#request = request
     this.#now = holder.context.host.elapsed()
@@ -116,13 +124,15 @@ class PageBuilder {
   }
 
   #clear(shard: LocalShard): void {
-    const { shards, tombstones } = this.#holder
+    const { shards } = this.#holder
     const matches = this.#matches(shard)
     if (matches.length === 0) return
     this.#count += matches.length
-    if (shards.mayBeSplit) shards.eviction.limitTombstones(shards.account.maxTombstones, matches.length)
+    shards.eviction.limitTombstones(shards.account.maxTombstones, matches.length)
     const stamp = shards.nextStamp(shard)
-    const entries = matches.map(([key]) => [key, tombstones.create(stamp)] as const)
+    const entries = matches.map(
+      ([key, entry]) => [key, this.#service.tombstoneOf(key, shard, entry, stamp, this.#count)] as const,
+    )
     this.deletions.push(
       new Promise((resolve) => shards.write(shard, { ...stamp, entries, result: undefined }, resolve)),
     )

@@ -32,7 +32,7 @@ function fieldOf(value: unknown, name: string): unknown {
 
 function parse(value: unknown): unknown {
   try {
-    return typeof value === 'string' ? JSON.parse(value) : value
+    return typeof value === 'string' && /^\s*[{[\d]/.test(value) ? JSON.parse(value) : value
   } catch {
     return undefined // it is other text
   }

@@ -45,12 +45,12 @@ export const OPERATIONS = {
   save: 6,
   delete: 7,
   destroy: 8,
-  revoke: 9,
   expire: 10,
   renew: 11,
   increment: 12,
   count: 13,
 } as const
+const OPERATION_TYPES: ReadonlySet<number> = new Set(Object.values(OPERATIONS))
 /** The operations on all keys. Version 0.6 used the lower numbers for another format, and refuses these. */
 export const SCANS = { keys: 3, entries: 4, size: 5, clear: 6, backup: 7 } as const
 /** The conditions of a write. A higher number is a version. */
@@ -219,7 +219,7 @@ function writeOperation(into: ByteWriter, operation: Operation): void {
 
 function readOperation(from: ByteReader): Operation {
   const type = from.integer('an operation', 0, OPERATIONS.count)
-  if (type > OPERATIONS.use && type < OPERATIONS.set) from.fail('an operation is unknown')
+  if (!OPERATION_TYPES.has(type)) from.fail('an operation is unknown')
   const condition = from.integer('a condition', 0, type === OPERATIONS.count ? COUNTS.reset : undefined)
   const ttlMs = readTtl(from)
   const hasValue = type >= OPERATIONS.set && type <= OPERATIONS.save

@@ -12,7 +12,15 @@ export interface LocalShard
   readonly copy: Readonly<
     Pick<
       Shard['copy'],
-      'entries' | 'bytes' | 'size' | 'tombstones' | 'nextExpiry' | 'origin' | 'mayHaveSeen' | 'mayHaveRemoved'
+      | 'entries'
+      | 'bytes'
+      | 'size'
+      | 'tombstones'
+      | 'nextExpiry'
+      | 'origin'
+      | 'loadedAt'
+      | 'mayHaveSeen'
+      | 'mayHaveRemoved'
     >
   >
   /** On the owner: the other members that have a copy. */

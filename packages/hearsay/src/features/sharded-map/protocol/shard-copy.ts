@@ -26,7 +26,7 @@ export const INDEX_BYTES = 550
 export const MAX_KEY_LENGTH = 1024
 /** A version vector keeps this many recent writers, and also every writer of an entry that still exists. */
 const RECENT_WRITERS = 8
-/** A copy remembers this many of the latest gaps in its history. */
+/** A copy remembers this many gaps in its history: the latest, and the longest others. */
 const MAX_GAPS = 8
 /** Values up to this size are kept as strings, which need a third of the memory of a small `Uint8Array`. */
 const MAX_PACKED_BYTES = 2048
@@ -263,7 +263,14 @@ export class ShardCopy implements Stamp {
    */
   addGap(now: number): void {
     const earlier = this.#gaps.at(-2) === this.version ? this.#gaps.slice(0, -2) : this.#gaps
-    this.#gaps = earlier.slice(2 - 2 * MAX_GAPS).concat(this.version, now)
+    const lengths = earlier.flatMap((end, i) => (i % 2 === 0 ? [] : [end - (earlier[i - 1] as number)]))
+    const kept = lengths.length < MAX_GAPS ? earlier : earlier.toSpliced(2 * lengths.indexOf(Math.min(...lengths)), 2)
+    this.#gaps = kept.concat(this.version, now)
+  }
+
+  /** When the copy was last loaded from a disk, on the map's clock. */
+  get loadedAt(): number {
+    return this.#gaps.at(-1) ?? -Infinity
   }
 
   isAt({ writer, version }: Dot): boolean {
