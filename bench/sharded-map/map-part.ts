@@ -55,6 +55,7 @@ export const part: Part = async (bench) => {
     await compare({ name: 'map: set with a TTL', ...size }, { type: 'set', keys, ttlMs: 3_600_000 })
     await compare({ name: 'map: get', ...size }, { type: 'get', keys })
     await compare({ name: 'map: delete', ...size }, { type: 'delete', keys, count: Math.min(keys, OPERATIONS) })
+    await compare({ name: 'map: increment', ...size }, { type: 'increment', keys, count: Math.max(keys, OPERATIONS) })
   }
   // These differ in contention, and not in size: the callers of one key share a request.
   for (const [keys, what] of [

@@ -17,6 +17,7 @@ import {
   isPeek,
   isRead,
   MAX_BATCH,
+  NOTHING,
   OPERATIONS,
   type Operation,
   RETRY,
@@ -171,11 +172,33 @@ export class MapClient {
    * copy. A large value is then the second piece.
    */
   read(key: string, operation: Operation, options: CallOptions): Pieces | Promise<Uint8Array> {
+    const response = ++this.#local < LOCAL_PER_TURN ? this.#readAtOnce(key, operation, options) : undefined
+    return response ?? this.run(key, operation, options)
+  }
+
+  /** Starts all reads at once, so that later operations follow them. They yield to the event loop at most once. */
+  async readMany(keys: readonly string[], operation: Operation, options: CallOptions): Promise<Pieces[]> {
+    const responses: Pieces[] = []
+    const running: Promise<unknown>[] = []
+    for (const [i, key] of keys.entries()) {
+      const response = this.#readAtOnce(key, operation, options)
+      responses.push(response ?? NOTHING)
+      if (response === undefined)
+        running.push(this.run(key, operation, options).then((reply) => (responses[i] = reply)))
+    }
+    if ((this.#local += keys.length) >= LOCAL_PER_TURN) {
+      this.#local = 0
+      running.push(new Promise<void>((resolve) => this.#holder.context.host.defer(resolve)))
+    }
+    await Promise.all(running)
+    return responses
+  }
+
+  #readAtOnce(key: string, operation: Operation, options: CallOptions): Pieces | undefined {
     const isPlain = options.signal === undefined && !REQUESTS.hasSubscribers
     const mayRead = isPlain && !this.#precedes(key, operation) && !this.#holder.isCutOff
-    const response = mayRead && ++this.#local < LOCAL_PER_TURN ? this.#service.readAtOnce(key, operation) : undefined
-    if (response === undefined) return this.run(key, operation, options)
-    this.#holder.context.counters.requests++
+    const response = mayRead ? this.#service.readAtOnce(key, operation) : undefined
+    if (response !== undefined) this.#holder.context.counters.requests++
     return response
   }
 

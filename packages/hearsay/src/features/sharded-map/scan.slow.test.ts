@@ -40,6 +40,20 @@ describe('reading many keys of a sharded map', () => {
     expect(await net.settle(Array.fromAsync(map.keys()))).toEqual(['b:1'])
   })
 
+  it.for([1, 3])(
+    'reads many keys after the earlier writes, and before the later ones, on %i members',
+    async (count) => {
+      const { net, members } = await start(count)
+      const [{ map }] = members
+      const keys = Array.from({ length: 1000 }, (_, i) => `key-${i}`)
+      await net.settle(Promise.all(keys.map((key) => map.set(key, 'old'))))
+      const earlier = map.set('key-999', 'earlier')
+      const values = map.getMany(keys)
+      await net.settle(Promise.all([earlier, values, ...keys.map((key) => map.set(key, 'later'))]))
+      expect(await values).toEqual([...Array(999).fill('old'), 'earlier'])
+    },
+  )
+
   it('rejects bad input, and an undecodable value', async () => {
     const { net, members, add, codeOf } = await start(1, { codec: 'text' })
     const [{ map }] = members

@@ -115,8 +115,7 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     if (keys.length > MAX_MANY)
       throw new HearsayError('ERR_TOO_LARGE', `getMany() has ${keys.length} keys, but the limit is ${MAX_MANY}`)
     for (const key of keys) checkKey(key)
-    const responses = await Promise.all(keys.map(async (key) => this.#client.read(key, GET, options)))
-    return responses.map(this.#readValue)
+    return (await this.#client.readMany(keys, GET, options)).map(this.#readValue)
   }
 
   async set(key: string, value: T, options: ShardedMapSetOptions = NO_OPTIONS): Promise<boolean> {
