@@ -233,6 +233,54 @@ describe('the backup of a sharded map', () => {
     expect(await net.settle(rolledBack.restore(() => chunks))).toMatchObject({ restored: 0, superseded: 200 })
   })
 
+  describe('after the return of an older data directory', () => {
+    type Step = (map: Member['map']) => unknown
+
+    /** Returns the map with the older directory, and a function that merges the newer backup into it. */
+    async function rollBack(beforeSnapshot: Step, beforeBackup: Step) {
+      const net = virtualNetwork({ plugins: [shardedMap()] })
+      const first = await net.createNode({ dataDir: '/data' })
+      await net.settle(Promise.resolve(beforeSnapshot(first.shardedMap('m'))))
+      const disk = net.disk(first).clone()
+      await net.settle(Promise.resolve(beforeBackup(first.shardedMap('m'))))
+      const chunks: Uint8Array[] = []
+      await net.settle(first.shardedMap('m').backup((chunk) => chunks.push(chunk)))
+      net.cutPower(first)
+      const map = (await net.createNode({ dataDir: '/data', disk })).shardedMap('m')
+      await net.settle(map.ready())
+      return { net, map, merge: () => net.settle(map.restore(() => chunks)) }
+    }
+    const setAll =
+      (value: string): Step =>
+      (map) =>
+        Promise.all(KEYS.map((key) => map.set(key, value)))
+
+    it('replaces the older values and deletions, but not the later writes', async () => {
+      const older: Step = async (map) => [await setAll('admin')(map), await map.delete('key-1')]
+      const { net, map, merge } = await rollBack(older, setAll('guest'))
+      await net.settle(map.set('key-0', 'later'))
+      expect(await merge()).toMatchObject({ restored: 199, superseded: 1 })
+      expect(await net.settle(map.getMany(['key-0', 'key-1', 'key-2']))).toEqual(['later', 'guest', 'guest'])
+    })
+
+    it('undoes no deletion of a key that only the backup has', async () => {
+      const { net, map, merge } = await rollBack((one) => one.set('other', 1), setAll('newer'))
+      await net.settle(Promise.all(KEYS.map((key) => map.delete(key))))
+      expect(await merge()).toMatchObject({ restored: 0, superseded: 200 })
+    })
+
+    it('adds the lost sessions hours after a logout', async () => {
+      const logIn: Step = (map) => {
+        const sessions = new SessionStore(map)
+        return Promise.all(KEYS.map((id) => sessions.set(id, SESSION)))
+      }
+      const { net, map, merge } = await rollBack((one) => one.set('other', 1), logIn)
+      await net.settle(new SessionStore(map).destroy('key-0'))
+      await net.fastForward(3 * HOUR_MS)
+      expect(await merge()).toMatchObject({ restored: 199, superseded: 1 })
+    })
+  })
+
   it('adds the keys that an older data directory lacks, even after many restarts', async () => {
     const net = virtualNetwork({ plugins: [shardedMap()] })
     let node = await net.createNode({ dataDir: '/data' })

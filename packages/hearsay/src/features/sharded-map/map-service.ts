@@ -27,6 +27,7 @@ import {
   USES,
 } from './protocol/shard-copy.ts'
 import { shardOf } from './protocol/shards.ts'
+import { TOMBSTONE_MS } from './protocol/tombstones.ts'
 import { type SignInRole, signInRoleOf } from './sign-ins.ts'
 import {
   type Batch,
@@ -266,7 +267,7 @@ export class MapService {
         const outcome =
           type === OPERATIONS.count
             ? this.#count(key, operation, entry, stamp, now)
-            : this.#apply(key, shard, operation, entry, stamp, now)
+            : this.#apply(key, operation, entry, stamp, now)
         if (writer.length + outcome.response.length > MAX_RESULT_BYTES - 8) break
         if ('entry' in outcome) {
           if (!isLazyBatch) this.assertStorable(shard)
@@ -380,14 +381,7 @@ export class MapService {
   }
 
   /** @param stored - The key's entry or tombstone, unless that has expired. */
-  #apply(
-    key: string,
-    shard: LocalShard,
-    operation: Operation,
-    stored: Entry | undefined,
-    dot: Dot,
-    now: number,
-  ): Outcome {
+  #apply(key: string, operation: Operation, stored: Entry | undefined, dot: Dot, now: number): Outcome {
     const { type, ttlMs, argument } = operation
     const current = stored?.isTombstone === true ? undefined : stored
     const existed = current === undefined ? NO : YES
@@ -423,22 +417,24 @@ export class MapService {
     // because the other side of a partition may have renewed the session.
     if (this.#holder.purpose === 'sessions' && operation.condition === current?.version)
       return { response: YES, entry: undefined }
-    const entry = this.tombstoneOf(key, shard, current, dot) // even for an absent key, which another copy may have
+    const entry = this.tombstoneOf(key, current, dot) // even for an absent key, which another copy may have
     return entry === undefined && current === undefined ? { response: NO } : { response: existed, entry }
   }
 
   /**
    * Returns what a client's deletion leaves of a key. The deletion of a session is a logout, whichever method asks for it.
-   * @param added - See `TombstonePolicy.createForRestore()`.
+   * @param added - See `TombstonePolicy.restorableUntil()`.
    */
-  tombstoneOf(key: string, shard: LocalShard, current: Entry | undefined, dot: Dot, added = 0): Entry | undefined {
+  tombstoneOf(key: string, current: Entry | undefined, dot: Dot, added = 0): Entry | undefined {
     const { tombstones } = this.#holder
     if (current !== undefined && this.roleOf(key, current) === 'session') return this.#logoutOf(dot, current.expiresAt)
-    return tombstones.createForRestore(dot, shard, added) ?? tombstones.create(dot)
+    const until = this.#shards.view?.hasDisks === true ? tombstones.restorableUntil(added) : 0
+    return until > 0 ? new Entry(dot, undefined, Math.max(until, this.#now + TOMBSTONE_MS)) : tombstones.create(dot)
   }
 
   #logoutOf(dot: Dot, sessionEnd: number): Entry {
-    return new Entry(dot, null, Math.max(sessionEnd, this.#now + MIN_TOMBSTONE_MS))
+    const until = this.#holder.tombstones.restorableUntil(0)
+    return new Entry(dot, null, Math.max(sessionEnd, until, this.#now + MIN_TOMBSTONE_MS))
   }
 
   /** Sessions and cached values look alike, so an evictable entry is a session unless the map is known to be a cache. */

@@ -74,6 +74,8 @@ class Restorer {
     const current = stored?.isTombstone === true ? undefined : stored
     if (record.form === FORMS.logout) return this.#logOut(shard, record, current)
     if (record.form === FORMS.deleted) return this.#delete(shard, record, current)
+    if (stored !== undefined && isOlder(stored, shard, record))
+      return this.#set(shard, record, this.#encode(record), current === undefined ? 'added' : 'replaced')
     if (current !== undefined) return this.#replace(shard, record, current)
     const value = this.#encode(record)
     const mayBeLoggedOut = record.version > 0 && record.version <= this.#holder.shards.local.forgottenUntil
@@ -190,6 +192,11 @@ class Restorer {
 /** Returns whether a record was read from this very shard, and not from one that has since been lost or rolled back. */
 function hasHeld({ copy }: LocalShard, { origin, version }: MapRecord): boolean {
   return origin > 0 && origin === copy.origin && copy.mayHaveSeen(version)
+}
+
+/** Returns whether the record has replaced an entry in the shard's own history, which an older directory has undone. */
+function isOlder(entry: Entry, { copy }: LocalShard, { origin, version }: MapRecord): boolean {
+  return origin > 0 && origin === copy.origin && entry.version < version
 }
 
 /** Returns undefined for a value that JSON cannot represent, which no import has written. */

@@ -131,7 +131,7 @@ class PageBuilder {
     shards.eviction.limitTombstones(shards.account.maxTombstones, matches.length)
     const stamp = shards.nextStamp(shard)
     const entries = matches.map(
-      ([key, entry]) => [key, this.#service.tombstoneOf(key, shard, entry, stamp, this.#count)] as const,
+      ([key, entry]) => [key, this.#service.tombstoneOf(key, entry, stamp, this.#count)] as const,
     )
     this.deletions.push(
       new Promise((resolve) => shards.write(shard, { ...stamp, entries, result: undefined }, resolve)),

@@ -1,10 +1,9 @@
 import type { BaseContext } from '../ring/index.ts'
-import type { LocalShard } from './protocol/replicated-shards.ts'
 import type { Replication } from './protocol/replication.ts'
 import { type Dot, Entry } from './protocol/shard-copy.ts'
 import { TOMBSTONE_MS } from './protocol/tombstones.ts'
 
-/** For how long after a start from a disk an operator is expected to restore a newer backup. */
+/** For how long after a start an operator is expected to restore a backup. */
 const RESTORE_MS = 86_400_000
 
 /** The services that a {@link TombstonePolicy} needs from its holder. */
@@ -42,15 +41,14 @@ export class TombstonePolicy {
   }
 
   /**
-   * Returns the tombstone that keeps a restore from undoing a deletion. A shard from a disk may be an older one, for
-   * which a restore takes a missing key for a lost one. These tombstones leave half of the limit to logouts.
+   * Returns until when a tombstone should last for the sake of a restore, or 0. The map may have started empty, or from an
+   * older directory, and a restore then takes a missing key for a lost one. Half of the limit is left to other tombstones.
    * @param added - The number of tombstones that the caller may have added, and that are not committed yet.
    */
-  createForRestore(dot: Dot, { copy }: LocalShard, added: number): Entry | undefined {
-    const { time, local, account } = this.#replication
-    const leftMs = RESTORE_MS - (time - copy.loadedAt) / 1000
-    if (leftMs <= 0 || local.tombstones + added >= account.maxTombstones / 2) return undefined
-    return new Entry(dot, undefined, this.#context.host.elapsed() + Math.max(leftMs, TOMBSTONE_MS))
+  restorableUntil(added: number): number {
+    const { local, account } = this.#replication
+    const until = this.#openedAt + RESTORE_MS
+    return this.#context.host.elapsed() < until && local.tombstones + added < account.maxTombstones / 2 ? until : 0
   }
 
   /** Keeps writing tombstones for as long as a failed member may be on the other side of a partition. */

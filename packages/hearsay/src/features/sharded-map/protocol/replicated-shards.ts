@@ -12,15 +12,7 @@ export interface LocalShard
   readonly copy: Readonly<
     Pick<
       Shard['copy'],
-      | 'entries'
-      | 'bytes'
-      | 'size'
-      | 'tombstones'
-      | 'nextExpiry'
-      | 'origin'
-      | 'loadedAt'
-      | 'mayHaveSeen'
-      | 'mayHaveRemoved'
+      'entries' | 'bytes' | 'size' | 'tombstones' | 'nextExpiry' | 'origin' | 'mayHaveSeen' | 'mayHaveRemoved'
     >
   >
   /** On the owner: the other members that have a copy. */

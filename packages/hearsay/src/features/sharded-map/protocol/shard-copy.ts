@@ -268,11 +268,6 @@ export class ShardCopy implements Stamp {
     this.#gaps = kept.concat(this.version, now)
   }
 
-  /** When the copy was last loaded from a disk, on the map's clock. */
-  get loadedAt(): number {
-    return this.#gaps.at(-1) ?? -Infinity
-  }
-
   isAt({ writer, version }: Dot): boolean {
     return this.version === version && this.writer === writer
   }
