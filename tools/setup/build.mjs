@@ -26,7 +26,7 @@ const SIBLINGS = TYPE_ENTRIES.map((specifier) => `import type {} from '${specifi
 /** Private, and bundled into every package. */
 const COMMON = 'hearsay-common'
 const ERROR_CLASSES = at('packages/common/src/error-classes.ts')
-/** Bundled into the libraries, which need only this small part of a package of 2 MB. */
+/** Bundled into the extras, which need only this small part of a package of 2 MB. */
 const PROTOBUF_WIRE = '@bufbuild/protobuf/wire'
 /** The library also runs in browsers, and passes through its users' bundlers, so `using` is compiled away. */
 const TARGET = 'es2025'
@@ -116,7 +116,7 @@ async function buildPackages(sources) {
   rmSync(DECLARATIONS, { recursive: true, force: true })
   const code = await runChild(process.execPath, [at('node_modules/typescript/bin/tsc'), '-p', 'tsconfig.dist.json'])
   if (code !== 0) throw new Error('the type declarations could not be generated; see the errors above')
-  const { esm, cjs } = await buildLibrary('hearsay', 'hearsay', [PROTOBUF_WIRE, HASHES], sources, {
+  const { esm, cjs } = await buildLibrary('hearsay', 'hearsay', [HASHES], sources, {
     peers: at('packages/common/src/node/optional-dependency.ts'),
   })
   guardPeer(esm, cjs, { entry: 'opentelemetry', peer: '@opentelemetry/api', name: 'openTelemetry' })
@@ -314,6 +314,7 @@ function copyDeclarations(entries, dir) {
   const target = (source) =>
     join(dir, 'types', relative(at('packages'), source).replace(/^(?:(common)|\w+)[\\/]src/, '$1'))
   const link = (from, source) => `./${relative(from, target(source)).replaceAll('\\', '/').replace(/\.ts$/, '.js')}`
+  const toTabs = (indent) => '\t'.repeat(indent.length / 4) // saves a tenth of the size
   const reached = new Set(Object.values(entries))
   for (const source of reached) {
     const text = readFileSync(join(DECLARATIONS, relative(at('packages'), source)).replace(/\.ts$/, '.d.ts'), 'utf8')
@@ -326,7 +327,7 @@ function copyDeclarations(entries, dir) {
       },
     )
     mkdirSync(dirname(target(source)), { recursive: true })
-    writeFileSync(target(source).replace(/\.ts$/, '.d.ts'), rewritten)
+    writeFileSync(target(source).replace(/\.ts$/, '.d.ts'), rewritten.replace(/^(?: {4})+/gm, toTabs))
   }
   for (const [name, source] of Object.entries(entries))
     writeFileSync(join(dir, `${name}.d.ts`), `${SIBLINGS}export * from '${link(dir, source)}'\n`)

@@ -1,6 +1,6 @@
 import { constants, createPrivateKey, X509Certificate } from 'node:crypto'
 import type { Socket } from 'node:net'
-import { createSecureContext, type SecureContext, type SecureContextOptions, type Server } from 'node:tls'
+import type { SecureContext, SecureContextOptions, Server } from 'node:tls'
 import { HearsayError } from '../error-classes.ts'
 import { errorMessage } from '../errors.ts'
 import { looksLikeKey } from '../secrets.ts'
@@ -71,7 +71,8 @@ export function readAuthorities(file: string): string {
 
 /** Creates a TLS context that trusts the CAs in `ca`, including an intermediate CA without its root. */
 export function createTlsContext({ cert, key, ca }: Pick<SecureContextOptions, 'cert' | 'key' | 'ca'>): SecureContext {
-  return createSecureContext({ cert, key, ca, allowPartialTrustChain: true })
+  // Loading `node:tls` takes longer than all other built-in modules together, and few nodes need it.
+  return process.getBuiltinModule('node:tls').createSecureContext({ cert, key, ca, allowPartialTrustChain: true })
 }
 
 /** Applies credentials to a server's new connections, with the same trust as {@link createTlsContext}. */

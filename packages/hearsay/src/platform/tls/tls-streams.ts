@@ -1,5 +1,5 @@
 import { createServer as createTcpServer, type Server, type Socket, type TcpNetConnectOpts } from 'node:net'
-import { connect, createServer, type TLSSocket } from 'node:tls'
+import type { TLSSocket } from 'node:tls'
 import type { DropCode, NodeWarning } from 'hearsay-common'
 import {
   type Credentials,
@@ -47,14 +47,14 @@ export class TlsStreams {
     const checkServerIdentity = (): undefined => undefined
     const secureContext = this.files.current.context
     const options = { ...target, secureContext, rejectUnauthorized: true, checkServerIdentity }
-    return this.#sockets.add(connect(options, onReady))
+    return this.#sockets.add(process.getBuiltinModule('node:tls').connect(options, onReady))
   }
 
   /** @param onConnection - Called for each accepted connection, after the peer is authenticated. */
   createServer(onConnection: (socket: Socket) => void): Server {
     let loaded: Credentials | undefined
     const clientAuth = { requestCert: true, rejectUnauthorized: true, handshakeTimeout: this.#handshakeTimeoutMs }
-    const tls = createServer(clientAuth)
+    const tls = process.getBuiltinModule('node:tls').createServer(clientAuth)
     const gate = new HandshakeGate((reason, host) =>
       this.#listener.onRejected('ERR_TOO_MANY_CONNECTIONS', reason, host),
     )
