@@ -77,6 +77,9 @@ const COMMAND_CHUNKS = Object.entries({
   cli: /agent.src.cli.(?:program|command-context|consul-options|print-or-watch|numbers|output.describe)\.ts$/,
 }).map(([name, test], i) => ({ name, test, priority: 2 - i }))
 
+/** The small, pure modules that every entry point of a library loads. They become one file for the same reason. */
+const LIBRARY_CHUNKS = [{ name: 'base', test: /common.src.(?!node)|hearsay.src.core./ }]
+
 const TARGETS = {
   /** The four packages, as they are published. */
   packages: {
@@ -141,7 +144,7 @@ async function buildLibrary(folder, packageName, bundled, sources, privateEntrie
   const entries = entriesOf(packageName)
   const input = { ...entries, ...privateEntries }
   const [esm, cjs] = ['esm', 'cjs'].map((format) => at('packages', folder, 'dist', format))
-  await bundle(packageName, input, { dir: esm, format: 'esm' })
+  await bundle(packageName, input, { dir: esm, format: 'esm', codeSplitting: { groups: LIBRARY_CHUNKS } })
   // Jest cannot run import() without an experimental flag, so the CommonJS build loads optional peers with require().
   await bundle(packageName, input, { dir: cjs, format: 'cjs', dynamicImportInCjs: false, sourcemap: false })
   writeFileSync(join(cjs, 'package.json'), '{ "type": "commonjs" }\n')
