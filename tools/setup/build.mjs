@@ -144,9 +144,17 @@ async function buildLibrary(folder, packageName, bundled, sources, privateEntrie
   const entries = entriesOf(packageName)
   const input = { ...entries, ...privateEntries }
   const [esm, cjs] = ['esm', 'cjs'].map((format) => at('packages', folder, 'dist', format))
-  await bundle(packageName, input, { dir: esm, format: 'esm', codeSplitting: { groups: LIBRARY_CHUNKS } })
+  const codeSplitting = { groups: LIBRARY_CHUNKS }
+  await bundle(packageName, input, { dir: esm, format: 'esm', codeSplitting })
   // Jest cannot run import() without an experimental flag, so the CommonJS build loads optional peers with require().
-  await bundle(packageName, input, { dir: cjs, format: 'cjs', dynamicImportInCjs: false, sourcemap: false })
+  await bundle(packageName, input, {
+    dir: cjs,
+    format: 'cjs',
+    codeSplitting,
+    comments: false,
+    dynamicImportInCjs: false,
+    sourcemap: false,
+  })
   writeFileSync(join(cjs, 'package.json'), '{ "type": "commonjs" }\n')
   copyDeclarations(entries, cjs)
   for (const name of Object.keys(entries))
