@@ -228,7 +228,9 @@ describe('the backup of a sharded map', () => {
     const rolledBack = (await net.createNode({ dataDir: '/data', disk })).shardedMap('m')
     await net.settle(rolledBack.ready())
     await net.fastForward(3 * HOUR_MS)
-    await net.settle(method === 'clear' ? rolledBack.clear() : Promise.all(KEYS.map((key) => rolledBack.delete(key))))
+    await net.settle<unknown>(
+      method === 'clear' ? rolledBack.clear() : Promise.all(KEYS.map((key) => rolledBack.delete(key))),
+    )
     await net.fastForward(3 * HOUR_MS)
     expect(await net.settle(rolledBack.restore(() => chunks))).toMatchObject({ restored: 0, superseded: 200 })
   })

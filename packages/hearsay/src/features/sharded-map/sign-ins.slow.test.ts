@@ -89,7 +89,9 @@ describe('the sessions of Better Auth and Auth.js', () => {
     const files = (await Promise.all(imports)).map((chunks) => () => chunks)
     await net.advance(60_000)
     for (const file of files) expect(await net.settle(map.restore(file))).toMatchObject({ restored: 1 })
-    await net.settle(method === 'clear' ? map.clear() : Promise.all([map.delete('a:token'), map.delete('token')]))
+    await net.settle<unknown>(
+      method === 'clear' ? map.clear() : Promise.all([map.delete('a:token'), map.delete('token')]),
+    )
     for (const file of files) expect(await net.settle(map.restore(file))).toMatchObject({ restored: 0, superseded: 1 })
   })
 
