@@ -94,6 +94,26 @@ async function available(size: number): Promise<Servers> {
 
 const codesOf = ({ node }: Member): string[] => node.findings().map(({ code }) => code)
 
+/** Returns a plugin that sees each record that the node writes to a storage. */
+function recordObserver(onRecord: (record: Uint8Array) => unknown): Plugin {
+  return {
+    name: 'counter',
+    setup({ host }) {
+      const open = host.openStorage.bind(host)
+      host.openStorage = async (...args) => {
+        const storage = await open(...args)
+        const write = storage.write.bind(storage)
+        storage.write = (batch, onDurable) => {
+          for (const [, record] of batch) if (record !== undefined) onRecord(record)
+          write(batch, onDurable)
+        }
+        return storage
+      }
+      return {}
+    },
+  }
+}
+
 describe('a map with a data directory', () => {
   it('outlasts a power cut of a single server, and its TTLs count the time in between', async () => {
     const servers = await filled('one host')
@@ -236,28 +256,24 @@ describe('a map with a data directory', () => {
   it('does not write a small shard again for each of its keys', async () => {
     const servers = new Servers('one host')
     let bytes = 0
-    const counter: Plugin = {
-      name: 'counter',
-      setup({ host }) {
-        const open = host.openStorage.bind(host)
-        host.openStorage = async (...args) => {
-          const storage = await open(...args)
-          const write = storage.write.bind(storage)
-          storage.write = (batch, onDurable) => {
-            for (const [, record] of batch) bytes += record?.length ?? 0
-            write(batch, onDurable)
-          }
-          return storage
-        }
-        return {}
-      },
-    }
+    const counter = recordObserver((record) => (bytes += record.length))
     const { map } = await servers.start([0], { plugins: [counter] as never })
     const keys = Array.from({ length: 100_000 }, (_, i) => `key ${i}`).filter((key) => shardOf(key) === 0)
     bytes = 0
     for (const key of keys) await servers.net.settle(map.set(key, 'x'.repeat(100)))
     expect(bytes / keys.length).toBeGreaterThan(100)
     expect(bytes / keys.length).toBeLessThan(600)
+  })
+
+  it('allocates no buffer for each record that it writes', async () => {
+    const servers = new Servers('one host')
+    const buffers: ArrayBufferLike[] = []
+    const counter = recordObserver(({ buffer }) => buffers.push(buffer))
+    const { map } = await servers.start([0], { plugins: [counter] as never })
+    buffers.length = 0
+    await servers.net.settle(Promise.all(Array.from({ length: 500 }, (_, i) => map.set(`key ${i}`, 'x'.repeat(100)))))
+    expect(buffers.length).toBeGreaterThan(400)
+    expect(new Set(buffers).size).toBeLessThan(20)
   })
 
   it('says so if its copy is removed while it runs', async () => {

@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter, DecodeError } from 'hearsay-common'
+import { ByteReader, ByteWriter, DecodeError, Slab } from 'hearsay-common'
 import { crc32 } from '../../../codec/index.ts'
 import { invariant } from '../../../core/invariant.ts'
 import type { Ballot } from '../../../core/ports.ts'
@@ -24,6 +24,8 @@ const FREE_RECORDS = 8
  * ids are cleared only when a view change finishes.
  */
 const MAX_IDS = 256
+/** The memory of the records on their way to a storage, which copies what it keeps. */
+const SLAB = new Slab()
 
 /** A write or a first read, which can be appended to a shard's log. */
 type Step = Extract<LinkRecord, { readonly type: 'change' | 'used' }>
@@ -403,11 +405,12 @@ function* pagesOf(storage: RecordStorage, start: string): Generator<{ id: number
 }
 
 function encode(write: (into: ByteWriter) => void): Uint8Array {
-  const into = new ByteWriter()
-  into.raw(new Uint8Array(CHECKSUM_BYTES))
+  const into = new ByteWriter(SLAB)
+  for (let i = 0; i < CHECKSUM_BYTES; i++) into.byte(0)
   write(into)
   const record = into.toBytes()
-  new DataView(record.buffer, record.byteOffset).setUint32(0, crc32(record.subarray(CHECKSUM_BYTES)))
+  const checksum = crc32(record, CHECKSUM_BYTES)
+  for (let i = 0; i < CHECKSUM_BYTES; i++) record[i] = checksum >>> (24 - 8 * i) // big-endian
   return record
 }
 
