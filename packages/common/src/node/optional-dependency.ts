@@ -47,9 +47,16 @@ const MIN_VERSIONS = {
 export function checkPeerVersion(name: keyof typeof MIN_VERSIONS, feature: string): void {
   const version = installedVersion(name)
   const min = MIN_VERSIONS[name]
-  if (version === undefined || version.localeCompare(min, 'en', { numeric: true }) >= 0) return
+  if (version === undefined || isAtLeast(version, min)) return
   const problem = `${feature} needs version ${min} or newer of "${name}", but ${version} is installed`
   throw new HearsayError('ERR_MISSING_DEPENDENCY', `${problem}; run: npm install ${name}@latest`)
+}
+
+/** Compares the three numbers of two versions. `localeCompare` would spend milliseconds on loading a collator. */
+function isAtLeast(version: string, min: string): boolean {
+  const parts = version.split('.')
+  const differences = min.split('.').map((part, i) => Number.parseInt(parts[i] ?? '0', 10) - Number(part))
+  return !((differences.find((difference) => difference !== 0) ?? 0) < 0)
 }
 
 /** Reads the manifest as a file, because many packages do not export it. */
