@@ -64,7 +64,7 @@ function extract(entries: readonly EntryPoint[]): string[][] {
         throw new Error(`the declarations of ${entry.specifier} are invalid:\n${errors.join('\n')}`)
       const [, code = ''] = /```ts\n([^]*)```/.exec(readFileSync(join(scratch, 'report.api.md'), 'utf8')) ?? []
       return code
-        .replaceAll('\t', '    ')
+        .replaceAll('\t', '') // the extractor adds its own indentation
         .replace(/^( *)\/\/.*@deprecated.*\n(.*)/gm, '$2 // deprecated')
         .replace(/^ *\/\/.*\n/gm, '')
         .trim()

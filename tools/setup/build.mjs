@@ -152,6 +152,7 @@ async function buildLibrary(folder, packageName, bundled, sources, privateEntrie
     format: 'cjs',
     codeSplitting,
     comments: false,
+    minifyInternalExports: true,
     dynamicImportInCjs: false,
     sourcemap: false,
   })
