@@ -1,13 +1,14 @@
 /**
- * For each section of the source map, the functions that its command must call. An entry is a module's path below
- * `packages`, and the name of a function or method. Choose functions that run only if the row's subject does.
+ * Every algorithm, system and scenario that needs a row in docs/lab.md, with the functions that its command must call.
+ * An entry is a module's path below `packages`, and the name of a function or method. Choose functions that run only
+ * if the row's subject does.
  */
 export const REQUIRED_FUNCTIONS: Readonly<Record<string, readonly string[]>> = {
-  'What gossip protocols are': [
+  'Gossip in general': [
     'lab/src/cli/playground/serve-playground servePlayground',
     'agent/src/ui/page-files sendPageFile',
   ],
-  History: ['lab/src/cli/experiments/print-claims printClaims'],
+  'The history of gossip': ['lab/src/cli/experiments/print-claims printClaims'],
   'The epidemic model (SIR)': [
     'lab/src/population/ode/epidemics sir',
     'lab/src/population/ode/dormand-prince integrate',
@@ -64,6 +65,7 @@ export const REQUIRED_FUNCTIONS: Readonly<Record<string, readonly string[]>> = {
     'lab/src/experiments/spreading/infect-and-die planOf',
     'lab/src/population/counts #age',
   ],
+  'The theory in numbers': ['lab/src/experiments/claims/runs/theory-runs pushMessages'],
   'Cassandra: gossip': [
     'extras/src/endpoint-state/protocol/endpoint-gossip #onSyn',
     'extras/src/endpoint-state/protocol/endpoint-gossip #onAck',
@@ -195,5 +197,4 @@ export const REQUIRED_FUNCTIONS: Readonly<Record<string, readonly string[]>> = {
     'hearsay/src/features/reputation/protocol/quarantines add',
     'lab/src/studies/byzantine/study applyPoints',
   ],
-  Conclusion: ['lab/src/experiments/claims/runs/theory-runs pushMessages'],
 }

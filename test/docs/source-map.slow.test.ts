@@ -73,13 +73,13 @@ async function visitPlayground(args: readonly string[]): Promise<void> {
   }
 }
 
-describe.concurrent('the source map', () => {
+describe.concurrent('the commands in docs/lab.md', () => {
   // The studies and experiments have tests of their own, so most rows run only at night.
   const quick = rows.filter(({ duration }) => /^[12] s|^Until/.test(duration))
 
-  it.each(bySize(quick, rows))('runs the subject of "$section" with $command', async ({ section, command }) => {
+  it.each(bySize(quick, rows))('runs "$subject" with $command', async ({ subject, command }) => {
     const { called } = await run(command)
-    expect(REQUIRED_FUNCTIONS[section]?.filter((name) => !called.has(name))).toEqual([])
+    expect(REQUIRED_FUNCTIONS[subject]?.filter((name) => !called.has(name))).toEqual([])
   })
 
   it.each(['experiment', 'study'])('requires no function that runs when the code of each %s loads', async (kind) => {

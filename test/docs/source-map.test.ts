@@ -2,8 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { experiments } from '../../packages/lab/src/experiments/index.ts'
 import { studies } from '../../packages/lab/src/studies/index.ts'
 import { rows } from './source-map.ts'
-
-const LINES_IN_NOTES = 2129
+import { REQUIRED_FUNCTIONS } from './source-map-functions.ts'
 
 /** Returns the duration that the lab announces for a command, in seconds, or 0 if it runs no study or experiment. */
 function announcedSeconds(command: string): number {
@@ -13,10 +12,9 @@ function announcedSeconds(command: string): number {
   return experiments.reduce((sum, { id, seconds }) => sum + (args.includes(id) ? seconds * scale : 0), 0)
 }
 
-describe('the source map', () => {
-  it('has a lab command for every line of the source document', () => {
-    const firstLines = [...rows.map(({ firstLine }) => firstLine), LINES_IN_NOTES + 1]
-    expect(firstLines).toEqual([1, ...rows.map(({ lastLine }) => lastLine + 1)])
+describe('the table of commands in docs/lab.md', () => {
+  it('has one row for every algorithm, system and scenario', () => {
+    expect(rows.map(({ subject }) => subject)).toEqual(Object.keys(REQUIRED_FUNCTIONS))
   })
 
   it('names every study, and only studies that exist', () => {

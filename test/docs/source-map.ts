@@ -1,25 +1,20 @@
 import { readFileSync } from 'node:fs'
 import { inProject } from '../support/project.ts'
 
-/** A row of the source map. */
+/** A row of the table in docs/lab.md that leads from each algorithm, system and scenario to its command. */
 export interface Row {
-  readonly firstLine: number
-  readonly lastLine: number
-  readonly section: string
+  readonly subject: string
   /** The command without the leading `npx`. */
   readonly command: string
   readonly duration: string
 }
 
-const page = readFileSync(inProject('docs/reference/source-map.md'), 'utf8')
+const page = readFileSync(inProject('docs/lab.md'), 'utf8')
+const ROW = /^\| (.+?) \| .+ \| `npx (hearsay-lab [^`]+)` \| (.+) \|$/gm
 
-/** The rows of all tables in the source map. */
-export const rows: readonly Row[] = [
-  ...page.matchAll(/^\| (\d+)–(\d+) \| (.+?) \| .+ \| `npx (hearsay-lab [^`]+)` \| (.+) \|$/gm),
-].map(([, first, last, section = '', command = '', duration = '']) => ({
-  firstLine: Number(first),
-  lastLine: Number(last),
-  section,
+/** The rows of all parts of that table. */
+export const rows: readonly Row[] = [...page.matchAll(ROW)].map(([, subject = '', command = '', duration = '']) => ({
+  subject,
   command,
   duration,
 }))
