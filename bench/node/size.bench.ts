@@ -16,7 +16,7 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
 })
 const FIGURES = 'bench/node/size/figures.json'
-const PAGE = 'docs/reference/cluster-size.md'
+const PAGE = 'docs/performance.md'
 const script = fileURLToPath(new URL('size/measure-process.js', import.meta.url))
 
 for (const { name, maxSize } of select(FEATURES, (feature) => feature.name, positionals))

@@ -23,7 +23,7 @@ export const hashring: Algorithm = (names, weightOf) => {
   return (key) => ring.get(key)
 }
 
-/** The algorithms of decision 18. All hash a key with the same function. */
+/** The algorithms that docs/performance.md#ring-algorithms compares. All hash a key with the same function. */
 export const ALGORITHMS: Readonly<Record<string, Algorithm>> = {
   hearsay: (names, weightOf) => {
     const placement = new Placement(names.map((name, i) => candidate(name, weightOf(i))))

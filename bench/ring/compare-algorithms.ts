@@ -5,7 +5,7 @@ import { countEach, cpuSeconds, createKeys, createNames, lookupRate, printRow } 
 const NAME_SETS = 3
 const equal = (): number => 1
 
-/** Prints the tables of decision 18. */
+/** Prints the tables of docs/performance.md#ring-algorithms. */
 export function compareAlgorithms(): void {
   const keys = createKeys(1_000_000)
   for (const size of [10, 100, 1000]) {

@@ -9,7 +9,7 @@ import { select } from '../support/select.ts'
 
 /**
  * `npm run bench -- ring [lookups] [balance] [algorithms]`: compares `ring.owner()` with npm `hashring`, measures the
- * balance of 100 members over many sets of names, and compares the algorithms of decision 18.
+ * balance of 100 members over many sets of names, and compares the ways to assign keys.
  */
 const SIZE = 100
 const NAME_SETS = 200

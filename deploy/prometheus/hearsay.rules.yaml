@@ -1,4 +1,4 @@
-# Alerts for hearsay agents. The "job" label identifies the cluster. docs/how-to/runbooks.md says how to respond.
+# Alerts for hearsay agents. The "job" label identifies the cluster. docs/agent-operations.md#runbooks says how to respond.
 groups:
   - name: hearsay
     rules:

@@ -5,7 +5,7 @@ import { STAGE } from './paths.mjs'
 import { copyOf, linkToTour, replaceLinks, routeOf } from './routes.mjs'
 
 const LANGUAGES = { Dockerfile: 'docker', '.service': 'ini', '.ts': 'ts', '.yaml': 'yaml', '.json': 'json' }
-const PLAYGROUND_GUIDE = 'docs/start/playground.md'
+const PLAYGROUND_GUIDE = 'docs/lab.md#playground'
 
 /** Writes a page for `docs/README.md` and, recursively, a page or a copy of every file that a page links to. */
 export function writePages() {
@@ -50,7 +50,7 @@ function markdownOf(file) {
   if (file !== PLAYGROUND_GUIDE) return text
   return text.replace(
     '\n',
-    '\n\n::: tip <a href="../playground/index.html" target="_self">Open the playground</a>\n:::\n',
+    '\n\n::: tip <a href="./playground/index.html" target="_self">Open the playground</a>\n:::\n',
   )
 }
 

@@ -25,10 +25,10 @@ export function copyOf(file) {
   return /\.(?:svg|png|json)$/.test(file) ? `/source/${file}` : `/source/${file.replaceAll(/(?<=^|\/)\./g, '')}.txt`
 }
 
-const TOUR_LINK = /\[((?:!\[[^\]]*\]\([^)]*\))?[^[\]]*)\]\([^)\s]*playground\.md "(#\/tour[^"]*)"\)/g
+const TOUR_LINK = /\[((?:!\[[^\]]*\]\([^)]*\))?[^[\]]*)\]\([^)\s]*lab\.md "(#\/tour[^"]*)"\)/g
 
 /**
- * Makes each link like `[text](playground.md "#/tour/swim")` open the playground at the address in its title. On a Git
+ * Makes each link like `[text](lab.md "#/tour/swim")` open the playground at the address in its title. On a Git
  * host, such a link leads to the page that explains how to start the playground.
  */
 export function linkToTour(route, text) {

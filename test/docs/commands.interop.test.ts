@@ -35,9 +35,11 @@ const BLOCK_CALL = /^ *block (\S+)(?: '(.*)')?$/gm
 const blocks = markdownBelow('.')
   .flatMap((page) => blocksOf(page, readFileSync(inProject(page), 'utf8')))
   .filter(({ language, mark }) => language === 'sh' && mark === '')
+const RUNBOOKS = 'docs/agent-operations.md'
+const runbooksLine = readFileSync(inProject(RUNBOOKS), 'utf8').split('\n').indexOf('## Runbooks')
 /** The checks `package` and `runbooks` run these blocks, on hosts with systemd. */
-const needsSystemd = ({ page, code }: Block): boolean =>
-  page === 'docs/how-to/runbooks.md' || (page === 'deploy/README.md' && /hearsay[-_]\*|^systemctl /m.test(code))
+const needsSystemd = ({ page, line, code }: Block): boolean =>
+  (page === RUNBOOKS && line > runbooksLine) || (page === 'deploy/README.md' && /hearsay[-_]\*|^systemctl /m.test(code))
 const executable = blocks.filter((block) => executedPart(block).trim() !== '' && !needsSystemd(block))
 const scenarios = readFileSync(inProject('test/docs/scenarios.sh'), 'utf8')
 const functions = [...scenarios.matchAll(/^test_(\w+)\(\) \{\n([\s\S]*?)^\}/gm)]

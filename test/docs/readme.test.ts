@@ -1,5 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { dirname, join, posix } from 'node:path'
+import { globSync } from 'tinyglobby'
 import { describe, expect, it } from 'vitest'
 import { inProject } from '../support/project.ts'
 import {
@@ -44,6 +45,23 @@ describe('documentation links', () => {
   })
 })
 
+describe('the pages that the source names', () => {
+  it('exist, with their headings', () => {
+    const files = globSync(['{packages/*/src,bench,deploy,examples,site/src,tools}/**/*'], {
+      cwd: ROOT,
+      ignore: ['**/*.{md,test.ts}', '**/node_modules/**'],
+    })
+    const named = files.flatMap((file) =>
+      (read(file).match(/(?<![\w/])docs\/[\w/-]+(?:\.md(?:#[\w-]+)?|(?<=\d{4}))/g) ?? []).map((link) => ({
+        file,
+        link,
+      })),
+    )
+    expect(named.length).toBeGreaterThan(20)
+    expect(named.filter(({ link }) => !resolves('README.md', link))).toEqual([])
+  })
+})
+
 describe('the table of contents', () => {
   it('lists every page, because the navigation of the site is built from it', () => {
     const listed = localLinks(read('docs/README.md')).map((link) => posix.join('docs', link))
@@ -65,31 +83,18 @@ describe('documentation headings', () => {
 describe('the README', () => {
   // regression: readme-sessions-survive-logout
   it('sends sessions to the sharded map, as the table of features does', () => {
-    for (const page of ['README.md', 'docs/start/choose-a-feature.md']) {
-      const rows = readFileSync(inProject(page), 'utf8').match(/^\|.*sessions.*$/gim)
-      expect(rows).toEqual([expect.stringContaining('guides/sharded-map.md')])
-    }
-  })
-})
-
-describe('the guide of each feature', () => {
-  it.for(markdownBelow('docs/guides'))('has the common outline: %s', (page) => {
-    expect(read(page).match(/^## .*/gm)).toEqual([
-      '## When to use it',
-      '## Example',
-      '## Guarantees and limits',
-      '## Options',
-    ])
+    expect(read('README.md')).toContain("new SessionStore(node.shardedMap('sessions'))")
+    expect(read('docs/README.md').match(/^\|.*sessions.*$/gim)).toEqual([expect.stringContaining('`shardedMap()`')])
   })
 })
 
 describe('the guarantees', () => {
   it('each link to a test, and name checkers that exist', () => {
-    const table = /^(?:\|.*\n)+/m.exec(read('docs/reference/guarantees.md'))?.[0] ?? ''
+    const table = /^(?:\|.*\n)+/m.exec(read('docs/failures.md').split('\n## Guarantees\n')[1] ?? '')?.[0] ?? ''
     const rows = table.trimEnd().split('\n').slice(2)
     expect(rows.length).toBeGreaterThan(5)
-    expect(rows.filter((row) => !/\]\(\.\.\/\.\.\/test\/[^)]+\.ts\) \|$/.test(row))).toEqual([])
-    const named = [...table.matchAll(/\[([^\]]+)\]\(\.\.\/\.\.\/test\/simulation\/whole-node\/checkers\.ts\)/g)].map(
+    expect(rows.filter((row) => !/\]\(\.\.\/test\/[^)]+\.ts\) \|$/.test(row))).toEqual([])
+    const named = [...table.matchAll(/\[([^\]]+)\]\(\.\.\/test\/simulation\/whole-node\/checkers\.ts\)/g)].map(
       ([, name]) => name,
     )
     expect(CHECKERS.map(({ name }) => name)).toEqual(expect.arrayContaining(named))

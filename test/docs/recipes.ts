@@ -3,7 +3,7 @@ import { inProject } from '../support/project.ts'
 import { blocksOf } from './blocks.ts'
 
 /** The page with the recipes for web frameworks. Its introduction has the module that they share. */
-export const FRAMEWORKS_PAGE = 'docs/how-to/frameworks.md'
+export const FRAMEWORKS_PAGE = 'docs/frameworks.md'
 
 const read = (path: string): string => readFileSync(inProject(path), 'utf8')
 const manifest = JSON.parse(read('package.json')) as Record<'dependencies' | 'devDependencies', Record<string, string>>

@@ -28,7 +28,7 @@ readme_example() {
 }
 
 test_migrate_from_redis() {
-  fragment docs/how-to/migrate-from-redis.md createAdapter |
+  fragment docs/sessions-and-rate-limits.md createAdapter |
     sed "s/ secret,/ secret: 'secret',/; s/^app.get(/app.get('\/login', (request, response) => response.json((request.session.user = 'asha')))\n&/" > app.mjs
   ln -s "$PROJECT/packages/hearsay" "$PROJECT"/node_modules/{express,express-rate-limit,express-session,socket.io} node_modules
   export HEARSAY_JOIN=127.0.0.1:7001,127.0.0.1:7002
@@ -40,28 +40,15 @@ test_migrate_from_redis() {
   printed '"user":"asha"' 'X-RateLimit-Remaining: 98'
 }
 
-test_consul_before() {
-  block compare/consul.md
-  printed '"Port": 8080'
-}
-
-test_serf_before() {
-  script deploy.sh 'cat > deployed'
-  serf agent -node=seed -bind=10.0.0.1
-  ip route add default dev lan
-  block compare/serf.md
-  await v42 cat deployed
-}
-
 test_tokens() {
   hearsay agent
-  block access-control.md 'CONSUL_HTTP_TOKEN'
-  block guides/dns.md
+  block docs/agent-operations.md 'CONSUL_HTTP_TOKEN'
+  block docs/agent.md 'dig @'
   printed 'SRV.* 8080 '
   script write-upstreams.sh cat
   block reference/cli.md 'hearsay watch'
   await '"Port": ?8080' cat "$log"
-  block dashboard.md 'hearsay ui'
+  block docs/agent.md 'hearsay ui'
   printed '^http://127.0.0.1:8500/ui/#token=.'
 }
 
@@ -70,25 +57,25 @@ test_dns_clients() {
   serve ready node -e 'http.createServer((_, response) => response.end("hello")).listen(8080, () => console.log("ready"))'
 
   printf '%s\n' defaults 'mode http' 'frontend in' 'bind :80' 'default_backend web' > haproxy.cfg
-  fragment docs/guides/dns.md server-template >> haproxy.cfg
+  fragment docs/agent.md#dns server-template >> haproxy.cfg
   serve . haproxy -db -f haproxy.cfg
   await hello curl -s 127.0.0.1
 
-  fragment docs/guides/dns.md 'forward .' > Corefile
+  fragment docs/agent.md#dns 'forward .' > Corefile
   serve CoreDNS coredns -dns.port 5301
   await 10.0.0.7 dig +short @127.0.0.1 -p 5301 web.service.consul
 
-  fragment docs/guides/dns.md rev-server > dnsmasq.conf
+  fragment docs/agent.md#dns rev-server > dnsmasq.conf
   serve started dnsmasq --no-daemon --no-resolv --port 5302 --conf-file=dnsmasq.conf
   await 10.0.0.7 dig +short @127.0.0.1 -p 5302 web.service.consul
   await web-1.node dig +short @127.0.0.1 -p 5302 -x 10.0.0.7
 }
 
 test_reverse_proxy() {
-  fragment docs/guides/dashboard.md ops.example.com > hearsay.yaml
+  fragment docs/agent.md#dashboard ops.example.com > hearsay.yaml
   hearsay agent --config hearsay.yaml
   mkdir -p /var/lib/nginx
-  echo "events {} http { access_log off; server { listen 80; $(fragment docs/guides/dashboard.md proxy_pass) } }" > nginx.conf
+  echo "events {} http { access_log off; server { listen 80; $(fragment docs/agent.md#dashboard proxy_pass) } }" > nginx.conf
   serve . nginx -e stderr -c "$PWD/nginx.conf" -g 'daemon off; error_log stderr notice;'
   await '<html' curl -sf -H 'Host: ops.example.com' 127.0.0.1/hearsay/ui/
   await '^200$' curl -s -o /dev/null -w '%{http_code}' -H 'Host: ops.example.com' 127.0.0.1/hearsay/v1/hearsay/health/ready
@@ -105,7 +92,7 @@ test_prometheus() {
 }
 
 test_permanent_token() {
-  block access-control.md '--token-file'
+  block docs/agent-operations.md '--token-file'
   printed alive
 }
 
@@ -114,16 +101,16 @@ test_alertmanager() {
   curl -sf 127.0.0.1:9093/api/v2/silences -H 'content-type: application/json' -d '{"createdBy": "ada", "comment": "disks",
     "matchers": [{"name": "alertname", "value": "DiskFull", "isRegex": false}],
     "startsAt": "2020-01-01T00:00:00Z", "endsAt": "2999-01-01T00:00:00Z"}'
-  block alertmanager.md 'hearsay agent'
+  block docs/extras.md 'hearsay agent'
   await '9094.*alive' hearsay members
-  block alertmanager.md 'silences'
+  block docs/extras.md 'silences'
   printed 'active.*DiskFull'
 }
 
 test_backups() {
   hearsay agent --store inventory
   hearsay store set stock/apples 12 --store inventory
-  block backups.md 'store backup'
+  block docs/backups-and-upgrades.md 'store backup'
   await 12 hearsay store get stock/apples --store inventory
 }
 
@@ -137,12 +124,12 @@ const node = await createNode({ name: 'app', bind: '127.0.0.1:0', join: '127.0.0
 await node.shardedMap('sessions').set('asha', 1).then(() => console.log('filled'))
 END
   serve filled node app.mjs
-  block backups.md 'map backup'
+  block docs/backups-and-upgrades.md 'map backup'
   printed 'keys.*1' 'skipped.*1'
 }
 
 test_demo() {
-  block dashboard.md 'hearsay up'
+  block docs/agent.md 'hearsay up'
 }
 
 test_agent_package() {
@@ -153,7 +140,7 @@ test_agent_package() {
 
 test_event_handlers() {
   script node_modules/.bin/deploy.sh 'echo "$@" > deployed'
-  block event-handlers.md
+  block docs/agent.md '--on'
   hearsay event deploy v42
   await --fast cat deployed
 }
@@ -162,10 +149,10 @@ test_federation() {
   keys lan.key wan.key london.key
   hearsay agent --datacenter london --bind 10.2.0.1:7946 --key-file london.key --wan-bind 10.2.0.1:8302 \
     --wan-key-file wan.key --service '{"name": "orders", "port": 8080}'
-  block federation.md 'hearsay agent'
+  block docs/multi-site.md 'hearsay agent'
   await london curl -s localhost:8500/v1/catalog/datacenters
   await 8080 curl -s 'localhost:8500/v1/health/service/orders?dc=london'
-  block federation.md 'curl'
+  block docs/multi-site.md 'curl'
   printed '"paris", ?"london"' '"Port": ?8080' 'IN.A.10.2.0.1' '10.2.0.1:8302 +alive'
 }
 
@@ -177,20 +164,20 @@ test_discovery() {
   serve CoreDNS coredns
   hearsay agent --name from-file --bind 10.0.0.1:7946 --key-file /etc/hearsay/key
   hearsay agent --name from-dns --bind 10.0.0.2:7946 --key-file /etc/hearsay/key
-  block find-the-first-members.md
+  block docs/forming-a-cluster.md '--join'
   await 'from-file.*alive' hearsay members
   await 'from-dns.*alive' hearsay members
 }
 
 test_serf_cluster() {
-  block join-a-serf-cluster.md '-node=old'
+  block docs/consul-and-serf.md '-node=old'
   await 'old.*alive' serf members
   crash -node=old
   keys /etc/hearsay/key
   serf agent -node=web-1 -bind=10.0.0.1 -tag role=web "-encrypt=$(< /etc/hearsay/key)" '-event-handler=query:load=echo 0.5'
-  block join-a-serf-cluster.md 'hearsay agent'
+  block docs/consul-and-serf.md '--rpc'
   await 'web-1.*alive' hearsay members
-  block join-a-serf-cluster.md 'serf monitor'
+  block docs/consul-and-serf.md 'serf monitor'
   printed 'web-1.*alive' "Response from 'web-1': 0.5"
 }
 
@@ -218,37 +205,37 @@ test_kubernetes() {
   kubectl -n shop create -f - <<< '{ "apiVersion": "discovery.k8s.io/v1", "kind": "EndpointSlice", "addressType": "IPv4",
     "metadata": { "name": "web", "labels": { "kubernetes.io/service-name": "web" } },
     "ports": [{ "name": "80", "port": 80 }], "endpoints": [{ "addresses": ["10.244.0.5"] }] }'
-  block kubernetes.md 'export=true --kubernetes'
-  block kubernetes.md 'annotate'
+  block docs/multi-site.md 'export=true --kubernetes'
+  block docs/multi-site.md 'annotate'
   await 'web-clusterset.*10.244.0.5' kubectl -n shop get endpointslices
-  block kubernetes.md 'custom-columns'
+  block docs/multi-site.md 'custom-columns'
   printed '^[^<]+ 10.244.0.5$'
 
   echo '{ name: db, bind: "10.0.0.7:7947", http: "127.0.0.1:8501", join: [127.0.0.1:7946], insecureGossip: true }' > /etc/hearsay/hearsay.yaml
-  block kubernetes.md 'postgres'
+  block docs/multi-site.md 'postgres'
   await 5432 kubectl get service postgres
 }
 
 test_maelstrom_node() {
   (
-    block maelstrom.md '#!/bin/sh'
+    block docs/lab.md '#!/bin/sh'
   ) <<< '{"src":"c1","dest":"n1","body":{"type":"init","msg_id":1,"node_id":"n1","node_ids":["n1"]}}'
   printed init_ok
 }
 
 test_migration_from_consul() {
   keys /etc/hearsay.key
-  sed -n '/^# .etc.hearsay.hearsay.yaml/,/^dns:/p' "$PROJECT/docs/how-to/migrate-from-consul.md" > /etc/hearsay/hearsay.yaml
+  sed -n '/^# .etc.hearsay.hearsay.yaml/,/^dns:/p' "$PROJECT/docs/consul-and-serf.md#migrate-from-consul" > /etc/hearsay/hearsay.yaml
   echo '{ "service": { "name": "web", "port": 80, "tags": ["v1"] } }' > /etc/consul.d/web.json
   hearsay agent --name web-2 --datacenter dc1 --bind 10.0.0.12:7946 --key-file /etc/hearsay.key
   consul agent -dev -node=web-1 -bind=10.0.0.11 -config-dir=/etc/consul.d
   await Success consul kv put app/color blue
   consul services register -name orders -id orders-1 -port 8080
-  block migrate-from-consul.md 'hearsay validate'
-  block migrate-from-consul.md 'orders.json'
-  block migrate-from-consul.md 'kv import'
+  block docs/consul-and-serf.md 'hearsay validate'
+  block docs/consul-and-serf.md 'orders.json'
+  block docs/consul-and-serf.md 'kv import'
   await ' 80 web-1' dig +short @127.0.0.1 -p 8600 web.service.consul SRV
-  block migrate-from-consul.md 'diff'
+  block docs/consul-and-serf.md 'diff'
   printed orders-ttl
 }
 
@@ -259,12 +246,12 @@ test_members() {
     hearsay agent --name web-$i --bind 10.0.0.$i:7946 --key-file key --join 10.0.0.7 --tag role=web --on 'query:version=echo 1.2.3'
     await "web-$i.*alive" hearsay members
   done
-  block queries.md
+  block docs/messages.md
   printed 'web-2.*1.2.3' 'web-3.*1.2.3'
-  block quarantine.md
+  block docs/membership.md
   crash web-3
   await 'web-3.*failed' hearsay members
-  block restarts.md
+  block docs/deploy.md 'hearsay remove'
   while hearsay members | grep web-3; do sleep 0.1; done
 }
 
@@ -279,23 +266,23 @@ test_strict_mode() {
     --data-dir data --strict-key-file web-1.key --strict-certificate-file web-1.cert
   serve sent node .build/test/docs/equivocator-process.js
   await ^proof hearsay evidence list
-  block strict-mode.md 'evidence verify'
+  block docs/security.md 'evidence verify'
   printed 'web-3.*topic:orders'
-  block strict-mode.md 'hearsay revoke'
+  block docs/security.md 'hearsay revoke'
   printed 'revoked.web-3'
-  block strict-mode.md 'keys rotate'
+  block docs/security.md 'rotate --operator-key'
 }
 
 test_tls() {
   certificates
   keys gossip.key
-  block tls.md 'gossip.key'
+  block docs/security.md 'gossip.key'
   crash gossip.key
   local own="cert_file: $PWD/node.pem, key_file: $PWD/node.key" ca=$PWD/cluster-ca.pem
   echo "{ tls_server_config: { $own, client_ca_file: $ca, client_auth_type: RequireAndVerifyClientCert },
     tls_client_config: { $own, ca_file: $ca } }" > tls.yml
   alertmanager --cluster.listen-address=10.0.0.1:9094 "--cluster.tls-config=$PWD/tls.yml"
-  block tls.md 'alertmanager-tls'
+  block docs/security.md 'alertmanager-tls'
   await '10.0.0.1:9094.*alive' hearsay members
 }
 

@@ -166,7 +166,7 @@ describe('the plugin of the guide to unstorage', () => {
   it('shares Nitro’s data and its cache between two servers', async (context) => {
     const project = new Project(join(root, 'nitro-storage'), process.execPath, report, signal)
     const plugin = 'plugins/storage.js'
-    project.write(plugin, recipeFiles('docs/how-to/unstorage.md', 'Nuxt and Nitro').get(plugin) as string)
+    project.write(plugin, recipeFiles('docs/sharded-map.md', 'Nuxt and Nitro').get(plugin) as string)
     project.write(
       'routes/index.js',
       `const firstPort = defineCachedFunction(() => process.env.PORT, { name: 'port', maxAge: 3600 })

@@ -4,7 +4,7 @@
  */
 export type DiffRequest = (HttpRequest | DnsQuery) & {
   /**
-   * Marks a deliberate difference, with words from its line under "Differences from Consul" in `docs/reference/consul.md`.
+   * Marks a deliberate difference, with words from its line under "Differences from Consul" in `docs/consul-and-serf.md`.
    * The check fails if that line is missing, or if the answers are equal after all.
    */
   readonly differs?: string

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { type Block, blocksOf } from '../../docs/blocks.ts'
 import { inProject } from '../../support/project.ts'
 
-const GUIDE = 'docs/how-to/migrate-from-redis.md'
+const GUIDE = 'docs/sessions-and-rate-limits.md'
 /** A login saves explicitly, because an implicit save can fail after a 200. `/users` is for speed. */
 const ROUTES = `app.post('/login', (request, response, next) => {
   request.session.user = 'asha'

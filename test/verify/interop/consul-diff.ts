@@ -100,7 +100,7 @@ async function compareAll(
   directory?: string,
 ): Promise<void> {
   report.progress(`${name}: ${all.length} requests`)
-  const reference = readFileSync(inProject('docs/reference/consul.md'), 'utf8')
+  const reference = readFileSync(inProject('docs/consul-and-serf.md'), 'utf8')
   const documented = /^## Differences from Consul\n[^]*?(?=^## |$(?![^]))/m.exec(reference)?.[0] ?? ''
   await using pair = await DiffPair.start(program, directory)
   for (const [i, request] of all.entries()) {

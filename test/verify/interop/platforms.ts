@@ -89,7 +89,7 @@ function checkSources(report: Report): void {
   report.expect(setup.length <= MAX_SETUP_LINES, `the set-up has more than ${MAX_SETUP_LINES} lines`)
 
   const manifests = ['kubernetes.yaml', 'compose.yaml', 'ecs-task.json', 'fly.toml', 'pm2.json']
-  const recipes = blocksOf('deploy.md', read('docs/how-to/deploy.md')).filter(({ mark }) => mark === 'fragment')
+  const recipes = blocksOf('deploy.md', read('docs/deploy.md')).filter(({ mark }) => mark === 'fragment')
   for (const [i, name] of manifests.entries()) {
     const deployed = lines(read(`examples/shop/${name}`))
     const unknown = lines(recipes[i]?.code ?? 'no recipe').filter((line) => !deployed.includes(line) && line !== '# …')

@@ -10,7 +10,7 @@ import { findPeer, libraryPath, missingPeer, PEER_ROOT } from '../../support/pee
 import { inProject } from '../../support/project.ts'
 import type { Check, Report } from '../check.ts'
 
-const GUIDE = 'docs/how-to/write-your-own-protocol.md'
+const GUIDE = 'docs/internals/plugins.md'
 const TOOLS = ['typescript@5.9.3', '@types/node@26.6.11']
 const ESBUILD = inProject('node_modules/.bin/esbuild')
 

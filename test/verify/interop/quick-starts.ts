@@ -8,7 +8,7 @@ import { markdownBelow } from '../../docs/pages.ts'
 import { inProject } from '../../support/project.ts'
 import type { Check } from '../check.ts'
 
-const REQUIRED = ['first-cluster', 'socket-io-app', 'dns-service'].map((name) => `docs/start/${name}.md`)
+const REQUIRED = ['first-cluster', 'adapters', 'agent'].map((name) => `docs/${name}.md`)
 const MAX_SECONDS = 300
 
 /** Follows each quick start in an empty folder outside the repository. */

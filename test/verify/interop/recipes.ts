@@ -53,7 +53,7 @@ const LANES: readonly (readonly Recipe[])[] = [
     {
       name: 'workers',
       packages: PACKAGES.express,
-      section: ['docs/how-to/workers-and-replicas.md', 'Several hosts'],
+      section: ['docs/deploy.md#several-processes-on-one-host', 'Several hosts'],
       isSmall: true,
     },
     { name: 'Hono', packages: PACKAGES.hono },
@@ -62,7 +62,7 @@ const LANES: readonly (readonly Recipe[])[] = [
     {
       name: 'production',
       packages: PACKAGES.http,
-      section: ['docs/how-to/going-to-production.md', '1. '],
+      section: ['docs/production.md', '1. '],
       state: 'flag',
       async build(project, folder, files) {
         project.write(`${folder}/server.mjs`, (await transform(files.get('server.ts') ?? '', { loader: 'ts' })).code)

@@ -13,26 +13,23 @@ import type { Check, Report } from '../check.ts'
 
 const BASE = '/docs/hearsay/'
 const TIMEOUT_MS = 900_000
-const AUDITED = ['', 'start/first-cluster.html', 'studies/bitcoin.html', 'api/hearsay-testing.html']
-const AUDITED_AT_FULL_SIZE = ['guides/sharding.html', 'internals/architecture.html', 'reference/http.html']
+const AUDITED = ['', 'first-cluster.html', 'studies/bitcoin.html', 'api/hearsay-testing.html']
+const AUDITED_AT_FULL_SIZE = ['rings-and-singletons.html', 'internals/architecture.html', 'reference/http.html']
 const DESKTOP_WIDTHS = [1280, 1440, 1536]
 const CODE_COLUMNS = 120
 
 /** What users search for, by the page that must be the first result. */
 const SEARCHES: Readonly<Record<string, readonly string[]>> = {
-  'guides/singletons': ['leader election', 'cron'],
-  'guides/sharded-map': ['rate limit', 'rate limiting', 'session', 'session store', 'presence'],
-  'guides/broadcasts-and-topics': ['pub/sub', 'pubsub'],
-  'guides/kv-and-locks': ['distributed lock'],
-  'guides/replicated-store': ['feature flags'],
-  'guides/socket-io': ['websocket'],
-  'guides/health-checks': ['health check'],
-  'guides/membership': ['SWIM'],
-  'guides/sharding': ['consistent hashing'],
-  'guides/partitions': ['split brain'],
-  'guides/rpc': ['RPC'],
-  'concepts/how-it-works': ['gossip'],
-  'how-to/lifecycle': ['graceful shutdown'],
+  'rings-and-singletons': ['leader election', 'cron', 'consistent hashing'],
+  'sessions-and-rate-limits': ['rate limit', 'rate limiting', 'session', 'session store'],
+  'sharded-map': ['presence'],
+  messages: ['pub/sub', 'pubsub', 'RPC'],
+  agent: ['distributed lock', 'health check'],
+  'replicated-state': ['feature flags', 'split brain'],
+  adapters: ['websocket'],
+  membership: ['SWIM'],
+  'how-it-works': ['gossip'],
+  production: ['graceful shutdown'],
   'api/hearsay-testing': ['virtualNetwork'],
   'api/node': ['node.leave'],
 }
@@ -162,7 +159,7 @@ async function useSite(page: Page, url: string, report: Report): Promise<void> {
   const plotWidth = await page.locator('main img').evaluate((image: HTMLImageElement) => image.naturalWidth)
   report.expect(plotWidth > 0, 'the plot of a study does not load')
 
-  await open(page, `${url}concepts/how-it-works.html`)
+  await open(page, `${url}how-it-works.html`)
   await page.getByRole('img', { name: /^A node pings/ }).click()
   await page.getByRole('heading', { level: 1, name: 'SWIM finds failed nodes' }).waitFor()
 

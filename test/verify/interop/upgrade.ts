@@ -14,7 +14,7 @@ const HARM = /quarantin|member failed|\bERROR\b/
 /** The last voter of a version has no majority while it leaves. */
 const WHILE_LEAVING = /leaving the cluster[^]*?agent stopped/g
 
-/** Follows "Upgrade a cluster" in docs/reference/compatibility.md. */
+/** Follows "Upgrade a cluster" in docs/compatibility.md. */
 export const check: Check = {
   name: 'upgrade',
   title: 'agents are upgraded one by one and rolled back, without a missing instance or a lost write',

@@ -27,7 +27,7 @@ const bound = seedCheck({
   },
 })
 
-/** The guarantees of `docs/guides/cache.md`, on whole nodes. Each is also shown to fail without its protection. */
+/** The guarantees of `docs/cache.md`, on whole nodes. Each is also shown to fail without its protection. */
 export const check: Check = {
   ...bound,
   async run(size, report, signal) {

@@ -5,7 +5,7 @@ import { stat } from 'node:fs/promises'
 const KIB = 1024
 const MIB = 1024 * KIB
 
-/** The size limit of each kind of file, in bytes. docs/reference/limits.md lists them. */
+/** The size limit of each kind of file, in bytes. docs/limits.md lists them. */
 export const FILE_LIMITS: Readonly<Record<FileKind, number>> = {
   secret: 64 * KIB,
   seeds: 64 * KIB,

@@ -5,7 +5,7 @@ import { isLocationName, NO_LOCATION } from './location.ts'
 
 /**
  * The bytes that mark the trailer. The trailer is extra data that a hearsay node appends to its metadata, after Serf's
- * tags. Serf, Consul and Nomad ignore the trailer, but still gossip it. See docs/reference/wire.md.
+ * tags. Serf, Consul and Nomad ignore the trailer, but still gossip it. See docs/internals/wire.md.
  */
 const MAGIC = [0x68, 0xc1] as const
 /**

@@ -94,7 +94,7 @@ const signedForms = new WeakMap<object, Signed>()
 
 /**
  * Signs and verifies SWIM and Serf membership messages in strict mode. This class sits between the transport and the
- * layers. It accepts only messages that are signed by their stated author. See docs/decisions/0020.
+ * layers. It accepts only messages that are signed by their stated author. See docs/internals/design.md#a-signature-carries-its-certificate.
  */
 export class SignedMembership {
   readonly #owner: SignedMembershipOwner

@@ -76,7 +76,7 @@ function encodeStatement({ stream, first, last, digest }: Statement): Uint8Array
 
 /**
  * A node's identity in strict mode, and the signers that the node trusts. Signatures use Ed25519 (RFC 8032). A batch
- * has one signature, over the root of a Merkle tree (Merkle, CRYPTO 1987). See docs/reference/wire.md for the format.
+ * has one signature, over the root of a Merkle tree (Merkle, CRYPTO 1987). See docs/internals/wire.md for the format.
  *
  * @example
  * function isAuthentic({ trust }: PluginContext, content: Uint8Array, signature: Uint8Array): boolean {

@@ -28,7 +28,7 @@ const ALGORITHMS: Readonly<Record<number, CipherGCMTypes>> = { 16: 'aes-128-gcm'
 export class NodeCrypto implements HostCrypto {
   /**
    * The nonce counter, which starts at a random value. A counter is far less likely to repeat than random nonces are.
-   * See docs/decisions/0024.
+   * See docs/internals/design.md#a-cluster-has-a-name.
    */
   readonly #nonce = this.randomBytes(NONCE_BYTES)
 

@@ -20,7 +20,7 @@ import type { Handshake, RecordCipher } from '../host/host.ts'
 const PROTOCOL_NAME = 'Noise_NNpsk0_25519_AESGCM_SHA256'
 const DH_BYTES = 32
 const TAG_BYTES = 16
-/** Each direction of a connection changes its key after this many ciphertext bytes. See docs/decisions/0024. */
+/** Each direction of a connection changes its key after this many ciphertext bytes. See docs/internals/design.md#a-cluster-has-a-name. */
 const REKEY_BYTES = 2 ** 30
 /**
  * A busy connection creates this many ciphers at once. Between single messages, OpenSSL's code leaves the CPU's caches,

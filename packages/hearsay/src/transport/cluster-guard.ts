@@ -20,7 +20,7 @@ export function isForeignRefusal(message: Message): message is Refusal {
 
 /**
  * Drops incoming traffic from other clusters, and adds this cluster's name to outgoing messages. Members that send no
- * cluster name are accepted, because Serf and memberlist agents never send one. See docs/decisions/0024.
+ * cluster name are accepted, because Serf and memberlist agents never send one. See docs/internals/design.md#a-cluster-has-a-name.
  */
 export class ClusterGuard {
   readonly #options: Pick<TransportOptions, 'directory' | 'host'>

@@ -118,7 +118,7 @@ export interface ConnectionListener {
 /**
  * A TCP connection between two hearsay nodes. It starts with a handshake, and then carries length-prefixed records. The
  * records are encrypted if the cluster has a key. An empty record announces an orderly close. See
- * docs/reference/wire.md.
+ * docs/internals/wire.md.
  */
 export class Connection implements ResumableListener {
   readonly socket: ResumableSocket

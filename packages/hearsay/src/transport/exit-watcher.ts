@@ -49,7 +49,7 @@ class Watch {
 }
 
 /**
- * Notices within milliseconds that a member's process has exited, like JGroups' `FD_SOCK`. See docs/decisions/0005.
+ * Notices within milliseconds that a member's process has exited, like JGroups' `FD_SOCK`. See docs/internals/design.md#a-refused-connection-is-evidence.
  *
  * It keeps an idle connection to the member, which the member's kernel closes when the process exits. A firewall cannot
  * reject that connection, because it carries no packet. A proxy can close it, so the member must then also refuse

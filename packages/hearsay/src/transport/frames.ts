@@ -1,4 +1,4 @@
-/** The frames inside a connection's records, and the flow-control constants. See docs/reference/wire.md. */
+/** The frames inside a connection's records, and the flow-control constants. See docs/internals/wire.md. */
 import type { Sink } from '../core/fields.ts'
 import type { Message } from '../core/message.ts'
 import { DEFAULT_MAX_MESSAGE_BYTES, type Envelope, type Protocol } from '../core/protocol.ts'

@@ -1,4 +1,4 @@
-/** Memory limits shared by all of a node's connections. See docs/reference/wire.md. */
+/** Memory limits shared by all of a node's connections. See docs/internals/wire.md. */
 import { invariant } from '../core/invariant.ts'
 import { MESSAGE_COST, type Outgoing } from './frames.ts'
 

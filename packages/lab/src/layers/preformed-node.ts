@@ -10,7 +10,7 @@ import { mountSwim } from './membership.ts'
  * Returns a function that mounts the nodes of a pre-formed cluster. The nodes run only SWIM, and they know all members
  * from the start.
  *
- * The member tables share their common data (docs/decisions/0009). A restarted node starts as if it had already joined,
+ * The member tables share their common data (docs/internals/design.md#simulated-member-tables-share-a-base). A restarted node starts as if it had already joined,
  * and knows only the running nodes. Otherwise, it would gossip crashed nodes back into the cluster.
  *
  * @param overrides - The `swim` option of `createNode()`, with the same defaults. Each node sorts its own list of all

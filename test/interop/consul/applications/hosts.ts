@@ -11,7 +11,7 @@ import { waitUntil } from '../../../support/wait-until.ts'
 /** A folder in memory that only the private machine has. */
 export const FOLDER = '/mnt'
 
-/** The rules that docs/how-to/consul-applications.md lists. */
+/** The rules that docs/consul-and-serf.md#patroni-vault-and-opentofu lists. */
 const RULES = {
   patroni: ['kv:service/pg/:write', 'session::write', 'service:pg:write'],
   vault: ['kv:vault/:write', 'session::write', 'service:vault:write'],

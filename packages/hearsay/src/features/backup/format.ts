@@ -1,7 +1,7 @@
 import { badOption, type ByteReader, ByteWriter, encodeUtf8, HearsayError, Slab, sameBytes } from 'hearsay-common'
 import { checksumOf, readChecked, withChecksum } from '../../core/record-checksum.ts'
 
-/** The first bytes of a backup. The format is described under "Backup files" in docs/reference/wire.md. */
+/** The first bytes of a backup. The format is described under "Backup files" in docs/internals/wire.md. */
 const MAGIC = encodeUtf8('hearsay backup\n')
 /** The format version of each kind of backup. Releases that know only stores refuse a map's backup as too new. */
 const FORMATS = { store: 1, map: 2 } as const

@@ -12,7 +12,7 @@ import { encodePieces, PieceError, verifyPieces } from './protocol/pieces.ts'
 import type { SavedValue, ValueJournal } from './protocol/ports.ts'
 import { type Crdt, type CrdtState, decodeState, encodeState } from './protocol/types/crdt.ts'
 
-/** The format version. The format is described in docs/reference/wire.md. */
+/** The format version. The format is described in docs/internals/wire.md. */
 const FORMAT_VERSION = 1
 /** The folder format version in strict mode, where the rows hold signed deltas. */
 const SIGNED_VERSION = 2

@@ -34,7 +34,7 @@ const JOIN_WAIT_MS = 3000
 
 /**
  * The number of messages that can safely be encrypted with one key. The limit is higher for hearsay, because its nonces
- * are counters and memberlist's are random. See docs/decisions/0024.
+ * are counters and memberlist's are random. See docs/internals/design.md#a-cluster-has-a-name.
  */
 const MAX_MESSAGES = { hearsay: 2 ** 40, memberlist: 2 ** 32 }
 const WARNING_RATIO = 0.5

@@ -3,7 +3,7 @@ import type { RecordStorage } from '../../core/record-storage.ts'
 import { readChecked, withChecksum } from '../../core/record-checksum.ts'
 import { METADATA_KEYS } from './protocol/replica/keys.ts'
 
-/** The format version of a store's storage rows. See docs/reference/wire.md. */
+/** The format version of a store's storage rows. See docs/internals/wire.md. */
 const FORMAT_VERSION = 1
 
 /** @throws {HearsayError} `ERR_UNSUPPORTED` if the storage holds a store of a newer format. */

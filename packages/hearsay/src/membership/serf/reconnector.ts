@@ -57,7 +57,7 @@ interface Timers {
 
 /**
  * Heals partitions by pinging suspected and failed ("lost") members. When a lost member answers, this node fetches its
- * member list. The list is merged only if it belongs to this node's cluster (see docs/decisions/0014).
+ * member list. The list is merged only if it belongs to this node's cluster (see docs/internals/design.md#partitions-heal-by-pings).
  */
 export class Reconnector {
   readonly #env: Env

@@ -30,7 +30,7 @@ const MIN_REMAINING_BYTES = 3
  * Disseminates broadcasts in gossip rounds and by piggybacking them on probe messages.
  *
  * Unlike in memberlist, a new broadcast triggers a round immediately. The minimum gap between such rounds is a tenth of
- * the gossip interval (see docs/decisions/0004). No timer runs while the queues are empty.
+ * the gossip interval (see docs/internals/design.md#gossip-is-eager-and-suspects-are-probed-first). No timer runs while the queues are empty.
  */
 export class Gossiper {
   readonly #context: SwimContext

@@ -13,7 +13,7 @@ const DOMAINS = ['host', 'zone'] as const
 
 /**
  * Tells whether this node may be the one that is cut off. If it hears none of two or more other machines, its own network
- * is far more likely to have failed than all of them (see docs/decisions/0025).
+ * is far more likely to have failed than all of them (see docs/internals/design.md#observers-decide-after-the-pause-tolerance).
  */
 export class Isolation implements IsolationRules {
   readonly #context: SwimContext

@@ -24,7 +24,7 @@ interface Poll {
  * and Consistent Membership at Scale with Rapid", USENIX ATC 2018, section 4).
  *
  * Observers must send nacks much later than acks, so that this node reads an ack first even when it is overloaded. A
- * node that is cut off receives no nacks, so it cannot declare a member dead by vote (see docs/decisions/0025).
+ * node that is cut off receives no nacks, so it cannot declare a member dead by vote (see docs/internals/design.md#observers-decide-after-the-pause-tolerance).
  */
 export class Observers {
   readonly #context: SwimContext

@@ -19,7 +19,7 @@ const MAX_SLEW = 0.1
 /**
  * The probe order of a cluster in which all members are hearsay nodes. All nodes sort the live members into the same
  * ring. In each period, every node probes the member k positions ahead of itself. All nodes derive the same k from the
- * wall clock, so each member is probed exactly once per period (see docs/decisions/0025).
+ * wall clock, so each member is probed exactly once per period (see docs/internals/design.md#observers-decide-after-the-pause-tolerance).
  */
 export class ProbeSchedule {
   readonly #context: SwimContext

@@ -24,7 +24,7 @@ interface Absentee {
  * At each new suspicion, this node pings all members. It keeps pinging the silent members, both directly and through
  * the members that have answered. After the pause tolerance, it declares the silent members dead. If no member answers,
  * this node gossips no verdict, because it may itself be cut off. Among more than two machines, it then keeps pinging
- * instead (see docs/decisions/0025).
+ * instead (see docs/internals/design.md#observers-decide-after-the-pause-tolerance).
  */
 export class QuickRollCall {
   readonly #context: SwimContext

@@ -21,7 +21,7 @@ const MAX_CHECKS = 64
 
 /**
  * Treats "connection refused" as evidence that a process has exited. Several members must see the refusal before the
- * suspect is declared dead (see docs/decisions/0005).
+ * suspect is declared dead (see docs/internals/design.md#a-refused-connection-is-evidence).
  */
 export class RefusalEvidence {
   readonly #context: SwimContext

@@ -33,7 +33,7 @@ interface Absentee {
 
 /**
  * Quickly finds the dead members when most of the cluster has failed. A roll call pings all members repeatedly, and
- * reports those that stay silent (see docs/decisions/0016).
+ * reports those that stay silent (see docs/internals/design.md#a-roll-call-detects-the-loss-of-most-members).
  */
 export class RollCall {
   readonly #context: SwimContext

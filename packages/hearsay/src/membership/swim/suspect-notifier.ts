@@ -11,7 +11,7 @@ export type SendTo = (to: PeerId, message: Message) => void
 
 /**
  * Tells members directly that they are suspected, so that they can refute in time. Gossip alone might not reach them
- * when most members are dead or fake (see docs/decisions/0008).
+ * when most members are dead or fake (see docs/internals/design.md#suspects-are-notified-directly).
  */
 export class SuspectNotifier {
   readonly #context: SwimContext

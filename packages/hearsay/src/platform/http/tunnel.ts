@@ -7,7 +7,7 @@ import type { Context } from '../../plugin-api/context.ts'
 import { deriveSecret, type Keyring } from '../../transport/keyring.ts'
 import { EncryptedSocket, withLength } from './encrypted-socket.ts'
 
-// A tunnel is an encrypted connection to a member's HTTP port. See "HTTP forwarding" in docs/reference/wire.md.
+// A tunnel is an encrypted connection to a member's HTTP port. See "HTTP forwarding" in docs/internals/wire.md.
 
 /** The target of the CONNECT request. Its port is the version of the format. */
 const TARGET = 'hearsay.invalid:1'

@@ -25,8 +25,8 @@ it('the chart of push and pull shows the two runs of its stop', async () => {
 })
 
 it('each figure of "How hearsay works" links to a stop, by its number and its id', () => {
-  const page = readFileSync(inDocs('concepts/how-it-works.md'), 'utf8')
-  const links = [...page.matchAll(/stop (\d+)\]\(\.\.\/start\/playground\.md "#\/tour\/([\w-]+)"\)/g)]
+  const page = readFileSync(inDocs('how-it-works.md'), 'utf8')
+  const links = [...page.matchAll(/stop (\d+)\]\(lab\.md "#\/tour\/([\w-]+)"\)/g)]
   expect(links).toHaveLength(page.split('![').length - 1)
   expect(links.map(([, number]) => STOPS[Number(number) - 1]?.id)).toEqual(links.map(([, , id]) => id))
 })

@@ -151,7 +151,7 @@ export function writeAccount(into: ByteWriter, account: EscrowAccount): void {
 
 /**
  * Reads a version or an incarnation, and rejects an implausibly high number. The limit rises over time, so even a
- * forged number at the limit can be superseded later (see docs/decisions/0015).
+ * forged number at the limit can be superseded later (see docs/internals/design.md#counters-have-a-step-and-a-rising-ceiling).
  */
 export function readCounter(from: ByteReader, label: string, min = 0): number {
   return from.integer(label, min, Math.min(32 * from.maxTimestampMs, Number.MAX_SAFE_INTEGER))

@@ -87,7 +87,7 @@ export function latestStamp({ versions }: Pick<StoreRecord, 'versions'>): Hybrid
   return (versions[0] as Version).stamp
 }
 
-/** Encodes a record. The values are copied. See "Records" in docs/reference/wire.md for the format. */
+/** Encodes a record. The values are copied. See "Records" in docs/internals/wire.md for the format. */
 export function encodeRecord(record: StoreRecord): EncodedRecord {
   const { key, versions, seen, keepsAll, replacedUntilMs } = record
   const isSingle = versions.length === 1 && seen.length === 1
