@@ -5,7 +5,7 @@ import { entryPoints, NODE_PAGE } from './api.mjs'
 import { routeOf } from './routes.mjs'
 
 const CONTENTS = 'docs/README.md'
-const STUDIES = 'docs/lab.md#case-studies'
+const STUDIES = 'docs/lab.md'
 
 /**
  * Returns the sidebars. Each section of `docs/README.md` is a group, and each link in its list is an entry.

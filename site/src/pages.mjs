@@ -5,7 +5,7 @@ import { STAGE } from './paths.mjs'
 import { copyOf, linkToTour, replaceLinks, routeOf } from './routes.mjs'
 
 const LANGUAGES = { Dockerfile: 'docker', '.service': 'ini', '.ts': 'ts', '.yaml': 'yaml', '.json': 'json' }
-const PLAYGROUND_GUIDE = 'docs/lab.md#playground'
+const PLAYGROUND_GUIDE = 'docs/lab.md'
 
 /** Writes a page for `docs/README.md` and, recursively, a page or a copy of every file that a page links to. */
 export function writePages() {

@@ -33,7 +33,7 @@ const TREATMENTS: readonly (readonly [RegExp, Treatment])[] = [
 
 /** The folder to which a page's relative imports refer, if it is not the page's own. */
 const IMPORT_FOLDERS: Readonly<Record<string, string>> = {
-  'docs/lab.md#case-studies': 'packages/lab/src/studies/flash-sale',
+  'docs/lab.md': 'packages/lab/src/studies/flash-sale',
 }
 
 /** Returns the code blocks of a page. */

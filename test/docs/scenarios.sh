@@ -57,25 +57,25 @@ test_dns_clients() {
   serve ready node -e 'http.createServer((_, response) => response.end("hello")).listen(8080, () => console.log("ready"))'
 
   printf '%s\n' defaults 'mode http' 'frontend in' 'bind :80' 'default_backend web' > haproxy.cfg
-  fragment docs/agent.md#dns server-template >> haproxy.cfg
+  fragment docs/agent.md server-template >> haproxy.cfg
   serve . haproxy -db -f haproxy.cfg
   await hello curl -s 127.0.0.1
 
-  fragment docs/agent.md#dns 'forward .' > Corefile
+  fragment docs/agent.md 'forward .' > Corefile
   serve CoreDNS coredns -dns.port 5301
   await 10.0.0.7 dig +short @127.0.0.1 -p 5301 web.service.consul
 
-  fragment docs/agent.md#dns rev-server > dnsmasq.conf
+  fragment docs/agent.md rev-server > dnsmasq.conf
   serve started dnsmasq --no-daemon --no-resolv --port 5302 --conf-file=dnsmasq.conf
   await 10.0.0.7 dig +short @127.0.0.1 -p 5302 web.service.consul
   await web-1.node dig +short @127.0.0.1 -p 5302 -x 10.0.0.7
 }
 
 test_reverse_proxy() {
-  fragment docs/agent.md#dashboard ops.example.com > hearsay.yaml
+  fragment docs/agent.md ops.example.com > hearsay.yaml
   hearsay agent --config hearsay.yaml
   mkdir -p /var/lib/nginx
-  echo "events {} http { access_log off; server { listen 80; $(fragment docs/agent.md#dashboard proxy_pass) } }" > nginx.conf
+  echo "events {} http { access_log off; server { listen 80; $(fragment docs/agent.md proxy_pass) } }" > nginx.conf
   serve . nginx -e stderr -c "$PWD/nginx.conf" -g 'daemon off; error_log stderr notice;'
   await '<html' curl -sf -H 'Host: ops.example.com' 127.0.0.1/hearsay/ui/
   await '^200$' curl -s -o /dev/null -w '%{http_code}' -H 'Host: ops.example.com' 127.0.0.1/hearsay/v1/hearsay/health/ready
@@ -225,7 +225,7 @@ test_maelstrom_node() {
 
 test_migration_from_consul() {
   keys /etc/hearsay.key
-  sed -n '/^# .etc.hearsay.hearsay.yaml/,/^dns:/p' "$PROJECT/docs/consul-and-serf.md#migrate-from-consul" > /etc/hearsay/hearsay.yaml
+  sed -n '/^# .etc.hearsay.hearsay.yaml/,/^dns:/p' "$PROJECT/docs/consul-and-serf.md" > /etc/hearsay/hearsay.yaml
   echo '{ "service": { "name": "web", "port": 80, "tags": ["v1"] } }' > /etc/consul.d/web.json
   hearsay agent --name web-2 --datacenter dc1 --bind 10.0.0.12:7946 --key-file /etc/hearsay.key
   consul agent -dev -node=web-1 -bind=10.0.0.11 -config-dir=/etc/consul.d

@@ -299,7 +299,7 @@ describe.concurrent('the exit code is 1', () => {
 
 describe.concurrent('the workers of node:cluster', () => {
   it("are replaced by the guide's exit listener after a crash, but not after worker.kill()", async () => {
-    const guide = await readFile(new URL('../../docs/deploy.md#several-processes-on-one-host', import.meta.url), 'utf8')
+    const guide = await readFile(new URL('../../docs/deploy.md', import.meta.url), 'utf8')
     const script = `const cluster = require('node:cluster')
       cluster.setupPrimary({ exec: 'worker', execArgv: ['-e', 'setTimeout(() => process.exit(1), process.env.MS)'] })
       const [killed] = [cluster.fork({ MS: 60000 }), cluster.fork({ MS: 0 })]

@@ -93,7 +93,7 @@ describe('the Prometheus rules', () => {
     expect(unknownMetrics(rules.map(({ expr }) => expr))).toEqual([])
     const tests = read('prometheus/hearsay.rules.test.yaml')
     expect(rules.filter(({ alert }) => !tests.includes(`alertname="${alert}"`))).toEqual([])
-    const runbooks = read('../docs/agent-operations.md#runbooks')
+    const runbooks = read('../docs/agent-operations.md')
     expect(rules.filter(({ alert }) => !runbooks.includes(`\`${alert}\``))).toEqual([])
   })
 })

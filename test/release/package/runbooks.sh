@@ -1,8 +1,8 @@
-# Follows docs/agent-operations.md#runbooks. Hosts 1 to 4 and 6 are the datacenter paris, whose gateway is host 1. Host 5 is london,
+# Follows docs/agent-operations.md. Hosts 1 to 4 and 6 are the datacenter paris, whose gateway is host 1. Host 5 is london,
 # and uses etcd. The arguments after the root are etcd, Prometheus and dig.
 source "${0%/*}/hosts.sh"
 etcd=$2 prometheus=$3 dig=$4 project=${0%/*}/../../..
-runbook() { block "$1" docs/agent-operations.md#runbooks "$2"; }
+runbook() { block "$1" docs/agent-operations.md "$2"; }
 new_key() { head -c 32 /dev/urandom | base64; }
 status_of() { on "$1" hearsay members | grep "^host-$2" || echo absent; }
 started_at() { for n; do on "$n" systemctl show -P ExecMainStartTimestampMonotonic hearsay; done; }
@@ -107,13 +107,13 @@ runbook 1 'kv import'
 has_data 4
 echo 'passed the restore of a backup'
 
-test "$(sort -u /run/blocks | wc -l)" = "$(sed -n '/^## Runbooks/,$p' "$project/docs/agent-operations.md#runbooks" | grep -c '^```sh')"
+test "$(sort -u /run/blocks | wc -l)" = "$(sed -n '/^## Runbooks/,$p' "$project/docs/agent-operations.md" | grep -c '^```sh')"
 echo 'passed every block of the page'
 
 await web on 5 hearsay services --dc paris
 while read -r command; do
   on 1 timeout 60 sh -c "$command" < /dev/null >&2 || test $? = 4 # a warning
-done < <(grep -Po '^\| `Hearsay[^|]*\| `\K[^`]+' "$project/docs/agent-operations.md#runbooks" | sort -u |
+done < <(grep -Po '^\| `Hearsay[^|]*\| `\K[^`]+' "$project/docs/agent-operations.md" | sort -u |
   sed 's/NODE/host-4/; s/SERVICE/web/; s/STORE/notes/; s/DATACENTER/london/; s/ top$/ top --json --count 1/')
 echo 'passed the command of each alert'
 

@@ -102,7 +102,7 @@ function createNetwork(report: Report): TwoSwitches | undefined {
 function expectInGuide(text: string, report: Report): void {
   const normalize = (some: string): string =>
     some.replaceAll(/(?:\d+ (?:d|h|min|s)\s?)+/g, 'TIME').replaceAll(/\s+/g, ' ')
-  const guide = normalize(readFileSync(inProject('docs/observe.md#find-out-what-happened'), 'utf8'))
+  const guide = normalize(readFileSync(inProject('docs/observe.md'), 'utf8'))
   for (const line of text.split('\n').filter((one) => /^(?:why|advice)\t/.test(one))) {
     report.expect(guide.includes(normalize(line)), `the guide find-out-what-happened does not show: ${line}`)
   }

@@ -53,7 +53,7 @@ const LANES: readonly (readonly Recipe[])[] = [
     {
       name: 'workers',
       packages: PACKAGES.express,
-      section: ['docs/deploy.md#several-processes-on-one-host', 'Several hosts'],
+      section: ['docs/deploy.md', 'Several hosts'],
       isSmall: true,
     },
     { name: 'Hono', packages: PACKAGES.hono },

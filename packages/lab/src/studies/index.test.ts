@@ -11,7 +11,7 @@ describe.each(studies)('the study $name', (study) => {
     const folder = inProject(`packages/lab/src/studies/${study.name}`)
     expect(readFileSync(`${folder}/README.md`, 'utf8')).toContain('](result.svg)')
     expect(existsSync(`${folder}/result.svg`)).toBe(true)
-    expect(readFileSync(inProject('docs/lab.md#case-studies'), 'utf8')).toContain(`/${study.name}/README.md)`)
+    expect(readFileSync(inProject('docs/lab.md'), 'utf8')).toContain(`/${study.name}/README.md)`)
   })
 
   it('has valid sizes and distinct claims', () => {
