@@ -149,10 +149,10 @@ test_federation() {
   keys lan.key wan.key london.key
   hearsay agent --datacenter london --bind 10.2.0.1:7946 --key-file london.key --wan-bind 10.2.0.1:8302 \
     --wan-key-file wan.key --service '{"name": "orders", "port": 8080}'
-  block docs/multi-site.md 'hearsay agent'
+  block docs/multi-site.md '--wan-bind'
   await london curl -s localhost:8500/v1/catalog/datacenters
   await 8080 curl -s 'localhost:8500/v1/health/service/orders?dc=london'
-  block docs/multi-site.md 'curl'
+  block docs/multi-site.md 'catalog/datacenters'
   printed '"paris", ?"london"' '"Port": ?8080' 'IN.A.10.2.0.1' '10.2.0.1:8302 +alive'
 }
 
@@ -251,7 +251,7 @@ test_members() {
   block docs/membership.md
   crash web-3
   await 'web-3.*failed' hearsay members
-  block docs/deploy.md 'hearsay remove'
+  block docs/forming-a-cluster.md 'hearsay remove'
   while hearsay members | grep web-3; do sleep 0.1; done
 }
 

@@ -104,7 +104,7 @@ function expectInGuide(text: string, report: Report): void {
     some.replaceAll(/(?:\d+ (?:d|h|min|s)\s?)+/g, 'TIME').replaceAll(/\s+/g, ' ')
   const guide = normalize(readFileSync(inProject('docs/observe.md'), 'utf8'))
   for (const line of text.split('\n').filter((one) => /^(?:why|advice)\t/.test(one))) {
-    report.expect(guide.includes(normalize(line)), `the guide find-out-what-happened does not show: ${line}`)
+    report.expect(guide.includes(normalize(line)), `docs/observe.md does not show: ${line}`)
   }
 }
 
