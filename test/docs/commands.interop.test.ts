@@ -18,6 +18,7 @@ const NOT_EXECUTED: readonly (readonly [line: RegExp, reason: string])[] = [
   [/^docker build /, 'needs a Docker engine; the workflow `test` runs it'],
   [/^kubectl .* exec |^curl http:\/\/web-clusterset/, 'needs a Kubernetes cluster with kubelets'],
   [/^maelstrom test /, 'needs Maelstrom'],
+  [/^(?:cp \S+\.pml|spin|gcc) /, 'needs SPIN and a compiler; the check `ownership-model` searches the same models'],
   [/^ssh /, 'needs an SSH server'],
   [/^hearsay-lab object-repair /, 'needs an S3 account; the check `object-repair` runs it against SeaweedFS'],
   [SLOW_COMMAND, 'slow; the check `lab-commands` and the checks of the studies run it'],

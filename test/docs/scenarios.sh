@@ -72,10 +72,10 @@ test_dns_clients() {
 }
 
 test_reverse_proxy() {
-  fragment docs/agent.md ops.example.com > hearsay.yaml
+  fragment docs/agent-operations.md ops.example.com > hearsay.yaml
   hearsay agent --config hearsay.yaml
   mkdir -p /var/lib/nginx
-  echo "events {} http { access_log off; server { listen 80; $(fragment docs/agent.md proxy_pass) } }" > nginx.conf
+  echo "events {} http { access_log off; server { listen 80; $(fragment docs/agent-operations.md proxy_pass) } }" > nginx.conf
   serve . nginx -e stderr -c "$PWD/nginx.conf" -g 'daemon off; error_log stderr notice;'
   await '<html' curl -sf -H 'Host: ops.example.com' 127.0.0.1/hearsay/ui/
   await '^200$' curl -s -o /dev/null -w '%{http_code}' -H 'Host: ops.example.com' 127.0.0.1/hearsay/v1/hearsay/health/ready
