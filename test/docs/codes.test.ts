@@ -12,7 +12,7 @@ const INTRODUCTION = `# Error and warning codes
 
 <!-- Generated from ${CATALOG} by \`npm test -- docs/codes -u\`. -->
 
-Every error, warning, finding and drop has a \`code\`, which is [stable](compatibility.md#api). Branch on the code. The message gives the details, and may change. In TypeScript the codes are union types, so a misspelled code does not compile.
+Every error, warning, finding and drop has a \`code\`, which is [stable](../compatibility.md#api). Branch on the code. The message gives the details, and may change. In TypeScript the codes are union types, so a misspelled code does not compile.
 
 | Kind | Where the code appears |
 |---|---|
@@ -25,7 +25,7 @@ Every error, warning, finding and drop has a \`code\`, which is [stable](compati
 | \`finding\` | \`node.findings()\`, \`hearsay doctor\` and the metric \`hearsay_finding\` report it for as long as the problem lasts. |
 | \`http\` | An error response of the agent's [HTTP API](http.md#errors). |
 
-Codes that start with \`ERR_PLUGIN_\` belong to [plugins](../how-to/write-your-own-protocol.md) that are not part of hearsay.
+Codes that start with \`ERR_PLUGIN_\` belong to [plugins](../internals/plugins.md) that are not part of hearsay.
 
 ## Codes
 

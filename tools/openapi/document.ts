@@ -3,6 +3,7 @@ import { toJsonSchema } from '@valibot/to-json-schema'
 import { API, type Project, SymbolFlags, type Symbol as TypeSymbol } from 'typescript/unstable/sync'
 import type { GenericSchema } from 'valibot'
 import { VERSION } from '../../packages/agent/src/version.ts'
+import { DESCRIPTIONS } from './descriptions.ts'
 import { type Operation, OPERATIONS } from './operations.ts'
 import { type Schema, TypeSchemas } from './type-schemas.ts'
 
@@ -62,6 +63,7 @@ function describeOperation([route, response, summary, details = {}]: Operation, 
   return {
     operationId: route.toLowerCase().replace(/\W(\w)/g, (_, letter: string) => letter.toUpperCase()),
     summary,
+    description: DESCRIPTIONS[route],
     security: isOpen ? [] : undefined,
     parameters: query && parametersOf(query),
     requestBody: body && {

@@ -62,11 +62,13 @@ function bearer(token: string): RequestInit {
   return { headers: { authorization: `Bearer ${token}` } }
 }
 
-/** Returns the method and path of every route in the HTTP reference. */
+/** Returns the method and path of every route: those in the OpenAPI document, and the metrics. */
 function documentedRoutes(): [string, string][] {
-  const reference = fs.readFileSync(new URL('../../../../docs/reference/http.md', import.meta.url), 'utf8')
-  const routes = [...reference.matchAll(/`(GET|POST|PUT|PATCH|DELETE) ([\w/.-]+)/g)]
-  return routes.map(([, method = '', path = '']) => [method, path.startsWith('/') ? path : `/v1/hearsay/${path}`])
+  const document = fs.readFileSync(new URL('../../openapi.json', import.meta.url), 'utf8')
+  const { paths } = JSON.parse(document) as { paths: Record<string, object> }
+  return Object.entries({ ...paths, '/metrics': { get: {} } }).flatMap(([path, methods]) =>
+    Object.keys(methods).map((method): [string, string] => [method.toUpperCase(), path]),
+  )
 }
 
 // regression: local-secrets

@@ -1,0 +1,62 @@
+/** What a route's summary and schemas do not say: its limits, defaults and errors. */
+export const DESCRIPTIONS: Readonly<Record<string, string>> = {
+  'GET feed':
+    'Send `cursor` as the next `since`, at once if `hasMore` is true. A response has at most 512 KiB of members. The list is reset after a restart, or 2,000 reaped members.',
+  'POST bootstrap': 'On a gateway, also starts a WAN pool. `started` is false if there already was a cluster.',
+  'POST leave': 'Responds once the data has been handed over and the leave has been broadcast.',
+  'POST remove': '404 if the member is unknown and neither `prune` nor `force` is set, 409 if it is alive.',
+  'PUT tags': 'The name `__proto__` gives 400, as in every request body.',
+  'GET rtt': '`b` defaults to this agent. 404 while a coordinate is unknown.',
+  'GET events': '`types` is a list such as `join,fail`.',
+  'POST publish': 'The `delivery` `best-effort` disables repair.',
+  'GET subscribe': '`order`, `overflow` and `limit` work as in `node.topic()`.',
+  'POST test-message': 'Applications and event handlers do not see it.',
+  'GET topics': 'Waits 2 s for the members. The list is truncated at 500 topics on one member, or 2,000 in all.',
+  'GET tail': 'At most 20 per second, with a preview of 512 bytes. A `skipped` line counts the others.',
+  'GET trace': 'For the last 100 traced messages, the agent keeps each arrival time that it measured first.',
+  'POST query': 'The `ack` and `response` lines are followed by a `summary`. The options are those of `node.query()`.',
+  'POST respond': "The query comes from `GET events?types=query`. Respond within the query's `remainingMs`.",
+  'GET store': '404 if the key does not exist, or 504 if the replica is not ready and cannot determine that.',
+  'PUT store':
+    'With `replicas`, waits until that many nodes have the write, for up to `timeoutMs` (default 30,000). After a 504, the write is still committed.',
+  'GET store/keys':
+    'Never opens a store: 404 if it is not open here, or is internal. Quarantined keys are listed without folders.',
+  'GET store/value': 'Returns the winning value and up to 7 concurrent ones. Never opens a store.',
+  'GET store/watch': '`since` resumes after a version. A slow client receives only the latest state of each key.',
+  'POST store/compare': 'Fetches the missing records, and lists up to 10,000 keys. 404 for an unknown member.',
+  'GET store/backup':
+    'Waits up to 30 s for a first sync, and gives 409 if the replica has not caught up, unless `force=true`. A failure midway closes the connection. The backup may have no keys, so do not write it straight over an older one.',
+  'POST store/restore':
+    '`mode` is `merge` or `overwrite`. Takes either `prefix` or a repeatable `key`. 404 if the backup is empty or lacks those keys. The last line has the `type` `done` or `error`.',
+  'GET service': "A check's output is shortened to 200 characters, unless `node` is given.",
+  'GET kv/keys': 'The keys of a strong store have no previews. 504 if that store does not respond.',
+  'PUT kv': "`cas` needs a strong store, and gives 409 unless it is the key's `modifyIndex`.",
+  'GET kv/sessions': 'Lists about 500 at most.',
+  'GET ring': 'Takes at least one second.',
+  'GET ring/owners': '`count` is from 1 to 99, and defaults to 3. 404 with `ERR_EMPTY_RING` if no member owns keys.',
+  'GET map/keys':
+    '`sort` is `key` or `size`. `limit` is from 1 to 1,000, and defaults to 50. Pass `next` as `after` for the next page. Each request scans the whole map.',
+  'GET map/entries': 'The keys are in no order. The list is complete only if the last line has the `type` `done`.',
+  'GET map': '404 with `ERR_NO_SUCH_KEY` if the key is absent.',
+  'PUT map': 'The payload is JSON, unless the codec is `text` or `bytes`. `written` is false if `if` did not hold.',
+  'GET map/backup': 'It is sent like that of a store.',
+  'POST map/restore': 'Works like `POST store/restore`.',
+  'POST keys/use': '`key` is a fingerprint, or the key in base64.',
+  'POST keys/remove': '409 if a member encrypts with it.',
+  'GET why': '`all=true` asks all members. 404 if the agent has no record of the member.',
+  'POST quarantine': '`action` is `add`, `release`, `exempt` or `unexempt`. 404 if the member is unknown.',
+  'GET dns': '`type` defaults to `A`.',
+  'GET view': '404 if it does not report one.',
+  'GET matrix': 'Covers up to 32 members. Waits one second at most, and caches the result for about as long.',
+  'GET topology': 'Covers the members of `GET matrix`, with at most eight probes each from the last 10 seconds.',
+  'GET doctor/latest':
+    'Never waits. Starts a run if the last is older than 60 s, 15 s if it found a problem, or 5 s if it is outdated. Above 50 members, these times grow in proportion.',
+  'GET debug': 'Omits secrets, command arguments and the environment.',
+  'POST config/reload': 'If a setting is invalid, applies the others and returns 409.',
+  'GET health/live': '200 while the event loop is responsive.',
+  'GET health/ready':
+    '200 once the agent is in a cluster, and has the service catalog and, with `partition`, its vote. 503 before that, and once it starts leaving.',
+  'POST session': 'It gives the same access as the token of the request, until the agent stops.',
+  'DELETE session': 'A new one replaces it.',
+  'POST read-only-token': 'Routes that it does not allow give 403 and `ERR_FORBIDDEN`.',
+}
