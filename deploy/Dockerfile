@@ -5,6 +5,7 @@ FROM --platform=$BUILDPLATFORM node:26-slim AS build
 WORKDIR /build
 COPY .npmrc package.json package-lock.json tsconfig.json tsconfig.dist.json ./
 COPY packages packages
+COPY tools/dev-dependencies tools/dev-dependencies
 COPY tools/setup tools/setup
 COPY tools/run.mjs tools/
 RUN npm run build \
@@ -14,7 +15,7 @@ RUN npm run build \
 FROM node:26-slim AS install
 WORKDIR /build
 COPY --from=build /build .
-RUN npm ci --omit=dev --ignore-scripts --workspace hearsay-agent \
+RUN npm ci --omit=dev --ignore-scripts --workspaces --workspace hearsay-agent \
  && node --eval "import('@kubernetes/client-node'); import('lmdb')" \
  && rm -r packages/common packages/lab packages/web
 

@@ -8,7 +8,7 @@ import {
   ranksRule,
   studiesRule,
 } from './lint/import-rules.ts'
-import { namesRule, portabilityRule, testsRule } from './lint/layout-rules.ts'
+import { namesRule, portabilityRule, testsRule, typedScriptsRule } from './lint/layout-rules.ts'
 import {
   anyRule,
   arithmeticRule,
@@ -279,6 +279,11 @@ const cases: readonly { rule: Rule; caught: Record<string, string>; allowed: Rec
     rule: testsRule,
     caught: { 'packages/common/src/io/a.ts': '' },
     allowed: { 'packages/common/src/io/a.ts': '', 'packages/common/src/io/a.test.ts': '' },
+  },
+  {
+    rule: typedScriptsRule,
+    caught: { 'tools/a.mjs': 'export {}\n', 'tools/setup/b.js': 'export {}\n// @ts-check\n' },
+    allowed: { 'tools/a.mjs': '#!/usr/bin/env node\n// @ts-check\n', 'tools/run.mjs': '', 'site/a.mjs': '' },
   },
   {
     rule: portabilityRule,

@@ -1,19 +1,19 @@
 #!/usr/bin/env node
 // The steps of a release; see "Releasing" in CONTRIBUTING.md. Run it in the repository root. It has no dependencies, so
 // that the job which may publish installs nothing.
-import { execFileSync, spawnSync } from 'node:child_process'
+import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { posix, resolve } from 'node:path'
+import { derivedFields } from './setup/root-manifest.mjs'
 
 /** The published packages, each after its dependencies. */
 const PACKAGES = ['packages/hearsay', 'packages/extras', 'packages/agent', 'packages/lab']
 const CONSTANTS = ['packages/hearsay/src/node/version.ts', 'packages/agent/src/version.ts']
 const OPENAPI_DOCUMENT = 'packages/agent/openapi.json'
-const UNPUBLISHED_NOTE = /^> \*\*Not on npm yet\.\*\*.*\n\n/gm
 
 const COMMANDS = {
-  /** Sets the version in every file. */
+  /** Sets the version in every file, and renews what the root's manifest takes from those of the packages. */
   version(version = '') {
     if (!/^\d+\.\d+\.\d+$/.test(version)) throw new Error(`expected a version such as 1.2.3, got "${version}"`)
     for (const [file, text] of filesAt(version)) writeFileSync(file, text)
@@ -30,12 +30,6 @@ const COMMANDS = {
     changelogSection()
     if (!existsSync(`test/compatibility/${version}`))
       throw new Error(`${version} has no compatibility fixtures; run "npm run fixtures" and commit them`)
-  },
-
-  /** Deletes the note that the packages are not published from every page. */
-  'remove-note'() {
-    const pages = execFileSync('git', ['ls-files', '*.md', '*.template'], { encoding: 'utf8' }).trim().split('\n')
-    for (const page of pages) writeFileSync(page, read(page).replace(UNPUBLISHED_NOTE, ''))
   },
 
   /** Prints the changelog's section for this version. */
@@ -56,8 +50,8 @@ const COMMANDS = {
       const links = { repository, homepage: `${url}#readme`, bugs: { url: `${url}/issues` } }
       try {
         writeFileSync(`${directory}/package.json`, toJson({ ...JSON.parse(manifest), ...links }))
-        writeFileSync(`${directory}/README.md`, withAbsoluteLinks(readme.replace(UNPUBLISHED_NOTE, ''), directory))
-        npm(['pack', '--ignore-scripts', '--pack-destination', resolve(destination)], { cwd: directory })
+        writeFileSync(`${directory}/README.md`, withAbsoluteLinks(readme, directory))
+        npm(['pack', `./${directory}`, '--ignore-scripts', '--pack-destination', resolve(destination)])
       } finally {
         writeFileSync(`${directory}/package.json`, manifest)
         writeFileSync(`${directory}/README.md`, readme)
@@ -99,7 +93,10 @@ function filesAt(version) {
   const replace = (pattern) => (file) => [file, read(file).replace(pattern, version)]
   return new Map([
     ...PACKAGES.map((directory) => edit(`${directory}/package.json`, update)),
-    edit('package-lock.json', ({ packages }) => PACKAGES.forEach((directory) => update(packages[directory]))),
+    edit('package.json', (manifest) => Object.assign(manifest, derivedFields('.'), { version })),
+    edit('package-lock.json', (lock) =>
+      [lock, ...['', ...PACKAGES].map((path) => lock.packages[path])].forEach(update),
+    ),
     ...CONSTANTS.map(replace(/(?<=VERSION = ')[^']*/)),
     replace(/(?<="version": ")[^"]*/)(OPENAPI_DOCUMENT),
   ])

@@ -83,7 +83,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        check: [consumer, whole-node, sharded-map, durability, single-server, sessions]
+        check: [consumer, git-install, whole-node, sharded-map, durability, single-server, sessions]
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4

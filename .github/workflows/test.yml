@@ -89,4 +89,4 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version: '26'
-      - run: npm audit --omit=dev
+      - run: npm audit --omit=dev --workspaces --include-workspace-root

@@ -6,8 +6,11 @@ import { blocksOf } from './blocks.ts'
 export const FRAMEWORKS_PAGE = 'docs/how-to/frameworks.md'
 
 const read = (path: string): string => readFileSync(inProject(path), 'utf8')
-const manifest = JSON.parse(read('package.json')) as Record<'dependencies' | 'devDependencies', Record<string, string>>
-const versions = { ...manifest.dependencies, ...manifest.devDependencies }
+const versions = Object.fromEntries(
+  ['package.json', 'tools/dev-dependencies/package.json'].flatMap((file) =>
+    Object.entries((JSON.parse(read(file)) as { devDependencies: Record<string, string> }).devDependencies),
+  ),
+)
 const pinned = (...names: string[]): string[] => names.map((name) => `${name}@${versions[name]}`)
 const TYPESCRIPT = ['typescript@5.9.3', ...pinned('@types/node', '@types/pg', 'pg')]
 

@@ -15,6 +15,7 @@ export const PACKAGE_FOLDERS: readonly string[] = [
 /** The files that contain the version. */
 export const VERSIONED_FILES: readonly string[] = [
   ...PACKAGE_FOLDERS.map((folder) => `${folder}/package.json`),
+  'package.json',
   'package-lock.json',
   'packages/hearsay/src/node/version.ts',
   'packages/agent/src/version.ts',

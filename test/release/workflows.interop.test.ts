@@ -112,7 +112,6 @@ describe('the steps of the first release', () => {
       git -C '${PROJECT}' ls-files -z --cached --others --exclude-standard | tar -C '${PROJECT}' --null --ignore-failed-read -cT - | tar -x
       git init --quiet; git config user.name test; git config user.email test@example.org
       git add --all; git commit --quiet --message start
-      ${/`(node \S+ remove-note)`/.exec(CONTRIBUTING)?.[1]}
       ${steps}`)
     expect(code, stderr).toBe(0)
     const names = ['hearsay', 'hearsay-agent', 'hearsay-extras', 'hearsay-lab']

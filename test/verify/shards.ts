@@ -59,5 +59,5 @@ export const SHARDS: Readonly<Record<string, Shard>> = {
   'papers-systems': shard(1, 'experiments-systems'),
   'case-studies': shard(1, 'studies studies-real'),
   'large-studies': shard(2, 'studies-full crashes'),
-  'lab-examples': shard(1, 'lab-commands first-use'),
+  'lab-examples': shard(1, 'lab-commands first-use git-install'),
 }

@@ -1,4 +1,6 @@
 #!/usr/bin/env node
-// What `npx hearsay-lab` runs in a clone. npx prefers the "bin" of the root's package.json, which needs no build.
-process.argv.splice(2, 0, 'lab')
-await import('../run.mjs')
+// @ts-check
+// What `npx hearsay-lab` runs in a clone and after an install from Git.
+import { launch } from './launch.mjs'
+
+await launch('lab')

@@ -20,6 +20,7 @@ const SIMULATIONS = [
   'override-rules', // SWIM
   'pause-tolerance', // SWIM
   'partition',
+  'one-side', // the quorum
   'pubsub',
   'topic-routing',
   'store',
@@ -29,6 +30,8 @@ const SIMULATIONS = [
 /** One test for each kind of real process that needs only Node.js. */
 const PROCESSES = [
   'test/verify/loopback/replicas.ts', // library processes on loopback
+  'packages/hearsay/src/platform/storage/folder-lock.slow.test.ts', // one process for each data directory
+  'packages/hearsay/src/transport/exit-watcher.slow.test.ts', // noticing that a peer has exited
   'test/e2e/agent-process.slow.test.ts', // the agent, with its command line
   'packages/agent/src/http/openapi.slow.test.ts', // every route of its HTTP API
   'packages/agent/src/access/read-only.slow.test.ts', // the permissions of those routes

@@ -52,7 +52,30 @@ export const portabilityRule: Rule = {
     ]),
 }
 
-export const layoutRules: readonly Rule[] = [namesRule, testsRule, portabilityRule]
+/** The scripts that have no types yet. Remove one when you rewrite it, and add none. */
+const UNTYPED_SCRIPTS = `ci ci/gate ci/run-command ci/stages package release run setup/build-web setup/build setup/child
+  setup/commands setup/early-failures setup/entries setup/lock setup/log setup/node-version
+  setup/root setup/run-tests`
+  .split(/\s+/)
+  .map((name) => `tools/${name}.mjs`)
+
+/** Has the compiler check the scripts that are JavaScript. */
+export const typedScriptsRule: Rule = {
+  name: 'typed scripts',
+  description: 'every new script in tools is type-checked',
+  find: (project) =>
+    project.texts
+      .filter(({ path }) => /^tools\/.*\.[cm]?js$/.test(path) && !UNTYPED_SCRIPTS.includes(path))
+      .filter(({ text }) => !/^(?:#!.*\n)?\/\/ @ts-check\n/.test(text))
+      .map(({ path }) => ({
+        file: path,
+        line: 1,
+        problem: 'the script is not type-checked',
+        advice: 'start it with // @ts-check',
+      })),
+}
+
+export const layoutRules: readonly Rule[] = [namesRule, testsRule, portabilityRule, typedScriptsRule]
 
 function findMatches(file: { path: string; text: string }, pattern: RegExp, label: string, advice: string): Finding[] {
   return [...file.text.matchAll(pattern)].map((match) => ({

@@ -12,7 +12,14 @@ function programRule(name: string, description: string, script: string, args: re
     async find(project: Project): Promise<Finding[]> {
       const path = join(project.root, 'node_modules', script)
       if (!existsSync(path))
-        return [{ file: script, line: 1, problem: 'the program is not installed', advice: 'run npm ci' }]
+        return [
+          {
+            file: script,
+            line: 1,
+            problem: 'the program is not installed',
+            advice: 'run npm run lint, which installs it',
+          },
+        ]
       const { code, output } = await runScript(path, args, project.root)
       return code === 0 ? [] : parseFindings(output.replaceAll(`${project.root}/`, ''), script, advice)
     },
@@ -45,6 +52,13 @@ export const programRules: readonly Rule[] = [
     'fix it, or move the code to rank 4',
   ),
   programRule('types', 'the code for Node.js compiles', TSC, ['--noEmit'], 'fix it'),
+  programRule(
+    'script types',
+    'the scripts with `// @ts-check` compile',
+    TSC,
+    ['-p', 'tools/tsconfig.scripts.json'],
+    'fix it',
+  ),
   programRule('web types', 'the pages and their tests compile', TSC, ['-p', 'packages/web'], 'fix it'),
   programRule(
     'openapi',

@@ -1,16 +1,13 @@
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { delimiter, join } from 'node:path'
+import { join } from 'node:path'
 import { rows } from '../../docs/source-map.ts'
+import { CLONE, ENV, type Run, shellIn, TIMEOUT_MS } from '../../release/consumer/reader.ts'
 import { Terminal } from '../../release/consumer/terminal.ts'
 import { networkNamespacePrefix } from '../../support/network-namespace.ts'
 import { runOnPrivateMachine } from '../../support/private-machine.ts'
-import { PROJECT } from '../../support/project.ts'
-import { runProgram } from '../../support/run-program.ts'
 import type { Check, CheckSize, Report } from '../check.ts'
 
-/** Allows for installing and building on a slow machine. */
-const TIMEOUT_MS = 600_000
 const LIVE_CLUSTER = ['npx hearsay-lab playground', 'all 5 agents see each other as alive']
 
 /** The expected output of the commands that run until Ctrl-C. All others must exit with 0. */
@@ -18,19 +15,6 @@ const SERVERS: Readonly<Record<string, readonly string[]>> = {
   'npm start': LIVE_CLUSTER,
   'npx hearsay-agent up': LIVE_CLUSTER,
   'npx hearsay-lab playground': ['http://'],
-}
-
-/** A reader's shell has neither this checkout's programs on its `PATH`, nor the variables of npm and of the tests. */
-const ENV = {
-  ...Object.fromEntries(
-    Object.keys(process.env)
-      .filter((name) => /^(?:HEARSAY_|VITEST|NODE_ENV|npm_(?:package_|config_local_prefix))/.test(name))
-      .map((name) => [name, undefined]),
-  ),
-  PATH: process.env['PATH']
-    ?.split(delimiter)
-    .filter((folder) => !folder.includes('node_modules'))
-    .join(delimiter),
 }
 
 /** Follows the README of the last commit. Regression: readme-commands-fail-in-a-clone. */
@@ -42,24 +26,16 @@ export const check: Check = {
   async run(size, report, signal) {
     if (networkNamespacePrefix().length === 0) return report.skip('cannot create network namespaces')
     const home = mkdtempSync(join(tmpdir(), 'hearsay-first-use-'))
-    const run = async (folder: string, command: string): Promise<string> => {
-      report.progress(command)
-      const options = { cwd: join(home, folder), env: ENV, timeoutMs: TIMEOUT_MS, signal }
-      const { code, stdout, stderr } = await runProgram('bash', ['-ec', command], options)
-      if (code !== 0) throw new Error(`${command} exited with ${code}:\n${stdout.slice(-2000)}${stderr.slice(-2000)}`)
-      return stdout
-    }
+    const shell = (folder: string): Run => shellIn(join(home, folder), report, signal)
     try {
-      await run('.', `git clone --quiet --upload-pack 'git -c safe.directory=* upload-pack' '${PROJECT}' hearsay`)
-      await useClone(join(home, 'hearsay'), size, report, (command) => run('hearsay', command))
-      await useProject(home, report, (command) => run('my app', command))
+      await shell('.')(CLONE)
+      await useClone(join(home, 'hearsay'), size, report, shell('hearsay'))
+      await useProject(home, report, shell('my app'))
     } finally {
       rmSync(home, { recursive: true, force: true })
     }
   },
 }
-
-type Run = (command: string) => Promise<string>
 
 async function useClone(clone: string, size: CheckSize, report: Report, run: Run): Promise<void> {
   const readme = readFileSync(join(clone, 'README.md'), 'utf8')
@@ -98,18 +74,13 @@ async function serve(command: string, clone: string, report: Report): Promise<vo
 
 /** Installs hearsay into an empty project, which must then do without the clone. */
 async function useProject(home: string, report: Report, run: Run): Promise<void> {
-  // The first release removes the command from the README.
-  const pages = ['README.md', 'CONTRIBUTING.md'].map((page) => readFileSync(join(home, 'hearsay', page), 'utf8')).join()
-  const quoted = (pattern: RegExp): string => pattern.exec(pages)?.[1] ?? 'false'
+  const readme = readFileSync(join(home, 'hearsay/README.md'), 'utf8')
   const cwd = join(home, 'my app')
   mkdirSync(cwd)
   await run('npm init --yes')
-  await run(quoted(/`(node \S+install\.mjs[^`]*)`/))
-  await run(quoted(/`([^`]*openssl rand[^`]*)`/))
-  // An update that fails must leave the project as it was.
-  await run('echo >> ../hearsay/packages/hearsay/README.md; ! node ../hearsay/tools/install.mjs hearsay ./missing.tgz')
+  await run(`npm install 'git+file://${home}/hearsay'`)
+  await run(/`([^`]*openssl rand[^`]*)`/.exec(readme)?.[1] ?? 'false')
   renameSync(join(home, 'hearsay'), join(home, 'moved'))
-  await run('npm ci --cache ../empty-cache')
 
   const script =
     'source "$PROJECT/test/docs/machine.sh"; source "$PROJECT/test/docs/scenarios.sh"; readme_example; finish'
