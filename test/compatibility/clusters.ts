@@ -1,6 +1,7 @@
 /** The data directories of whole clusters, recorded in virtual time. `disk.ts` covers the files of a real disk. */
 import { shardedMap } from '../../packages/hearsay/src/plugins.ts'
-import { type DiskMount, MemoryDisk, virtualNetwork } from '../../packages/hearsay/src/testing/index.ts'
+import { MemoryDisk, virtualNetwork } from '../../packages/hearsay/src/testing/index.ts'
+import type { DiskMount } from '../../packages/hearsay/src/testing/memory-disk.ts'
 
 /** The keys that each cluster has written. */
 export const KEYS: readonly string[] = Array.from({ length: 24 }, (_, i) => `key-${i}`)

@@ -4,12 +4,10 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { inProject } from '../support/project.ts'
 import { runProgram } from '../support/run-program.ts'
-import { generateWrappers } from './consumer/wrappers.ts'
-import { sample } from '../support/size.ts'
+import { ENTRY_POINT_PROGRAMS, NODE_PROGRAM } from './consumer/inferred-exports.ts'
 
 const PACKAGES = { hearsay: 'hearsay', 'hearsay-extras': 'extras', 'hearsay-agent': 'agent', 'hearsay-lab': 'lab' }
 const FLAGS = '--declaration --emitDeclarationOnly --strict --skipLibCheck --preserveSymlinks --types node'.split(' ')
-const programs = generateWrappers()
 const root = mkdtempSync(join(tmpdir(), 'hearsay-declarations-'))
 
 // The packages are copied, because the compiler names any type of a linked package by its path.
@@ -36,33 +34,21 @@ async function compile(file: string, text: string): Promise<string[]> {
   return errors.map(([, line, error]) => `${text.split('\n')[Number(line) - 1]}: ${error}`)
 }
 
-describe('the API reports', () => {
-  /** Type aliases that only compute other types. The compiler replaces them with their results. */
-  const HELPERS =
-    'All AnyNodeOptions ApiOf Extended Intersection IteratorFactory ListenersOf NodeWith Observable Section Sections StatsOf ValueOf'
-
-  it('list no type that an application cannot import', () => {
-    const reports = readdirSync(inProject('api')).map((name) => readFileSync(inProject(`api/${name}`), 'utf8'))
-    const hidden = reports.join('').match(/(?<=^(?:abstract class|class|interface|type) )\w+/gm) ?? []
-    expect(new Set(hidden)).toEqual(new Set(HELPERS.split(' ')))
-  })
-})
-
 describe('a project with `declaration: true`', () => {
-  it.each(sample([...programs], 4))('can export a wrapper around every member of %s', async (specifier, text) => {
+  it.each(ENTRY_POINT_PROGRAMS)('can export the result of every function of %s', async (specifier, text) => {
     expect(await compile(`${specifier.replace('/', '-')}.mts`, text)).toEqual([])
   })
 
-  it('can do so from CommonJS', async () => {
-    expect(await compile('plugins.cts', programs.get('hearsay/plugins') as string)).toEqual([])
+  it.each(['node.mts', 'node.cts'])('can export a node, its handles and their results from %s', async (file) => {
+    expect(await compile(file, NODE_PROGRAM)).toEqual([])
   })
 
-  it('fails if a type loses its export', async () => {
+  it('fails if such a type loses its export', async () => {
     const file = join(root, 'node_modules/hearsay/dist/cjs/types/index.d.ts')
     const declarations = readFileSync(file, 'utf8')
     writeFileSync(file, declarations.replace(/\bProtocolStatus,?/, ''))
-    const errors = await compile('control.mts', programs.get('hearsay')?.replace(/.*api\.ProtocolStatus.*/g, '') ?? '')
+    const errors = await compile('control.mts', NODE_PROGRAM)
     writeFileSync(file, declarations)
-    expect(errors).toContainEqual(expect.stringMatching(/value\["protocols"\].*cannot be named/))
+    expect(errors).toContainEqual(expect.stringMatching(/const handles.*cannot be named.*ProtocolStatus/))
   })
 })

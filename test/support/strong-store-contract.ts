@@ -1,5 +1,10 @@
 import { expect } from 'vitest'
-import type { StrongChange, StrongGuard, StrongOperation, StrongStore } from '../../packages/hearsay/src/plugins.ts'
+import type { StrongStore } from '../../packages/hearsay/src/plugins.ts'
+import type {
+  StrongChange,
+  StrongGuard,
+  StrongOperation,
+} from '../../packages/hearsay/src/features/strong-store/api.ts'
 
 /** Two clients of one empty store, and its clock. */
 export interface ContractSubject {

@@ -64,15 +64,26 @@ function extract(entries: readonly EntryPoint[]): string[][] {
         throw new Error(`the declarations of ${entry.specifier} are invalid:\n${errors.join('\n')}`)
       const [, code = ''] = /```ts\n([^]*)```/.exec(readFileSync(join(scratch, 'report.api.md'), 'utf8')) ?? []
       return code
-        .replaceAll('\t', '') // the extractor adds its own indentation
-        .replace(/^( *)\/\/.*@deprecated.*\n(.*)/gm, '$2 // deprecated')
-        .replace(/^ *\/\/.*\n/gm, '')
+        .replace(/^([ \t]*)\/\/.*@deprecated.*\n(.*)/gm, '$2 // deprecated')
+        .replace(/^[ \t]*\/\/.*\n/gm, '')
         .trim()
         .split(/\n{2,}/)
+        .map(indent)
     })
   } finally {
     rmSync(scratch, { recursive: true })
   }
+}
+
+/** Indents by the open brackets. The extractor's own indentation is uneven, because the declarations use tabs. */
+function indent(declaration: string): string {
+  let depth = 0
+  return declaration.replace(/^[ \t]*(.*)/gm, (_, line: string) => {
+    if (/^[\])}]/.test(line)) depth--
+    const indented = '    '.repeat(depth) + line
+    if (/[[({](?: \/\/ deprecated)?$/.test(line)) depth++
+    return indented
+  })
 }
 
 function configure({ folder, declarations }: EntryPoint, files: readonly string[], scratch: string): ExtractorConfig {

@@ -75,6 +75,42 @@ export { type IdentityContents, inspectIdentity } from './platform/identity.ts'
 export { checkFolder } from './platform/storage/check-folder.ts'
 export { type DiskMonitor, diskMonitor } from './plugin-api/disk-monitor.ts'
 
+// The types of the values that the agent serves
+export type {
+  BackupProgress,
+  BackupReader,
+  BackupWriter,
+  KeySelection,
+  RestoreChange,
+} from './features/backup/index.ts'
+export type {
+  CatalogNode,
+  CatalogResource,
+  ExternalNode,
+  HealthCheck,
+  NodeDescription,
+} from './features/catalog/api.ts'
+export type { SeedState } from './features/diagnostics/diagnosis.ts'
+export type { HistoryEntry, MemberHistory, PhiCurve, ProbeFailure } from './features/diagnostics/history-api.ts'
+export type { DatacenterImport } from './features/federation/api.ts'
+export type { KeyChange, RetiringKeys, RotationStep } from './features/keys/key-api.ts'
+export type { BrokenLink } from './features/partition/protocol/events.ts'
+export type { ReputationReport } from './features/reputation/api.ts'
+export type { RemoveOptions } from './features/serf/serf-api.ts'
+export type { KeyDifference, LastWrite } from './features/store/protocol/replica/comparison.ts'
+export type { ComparisonInfo, WriteAckOptions } from './features/store/store-api.ts'
+export type {
+  StrongChange,
+  StrongGuard,
+  StrongOperation,
+  StrongRange,
+  StrongSnapshot,
+} from './features/strong-store/api.ts'
+export type { BroadcastStats, Delivery, OrderName, OverflowPolicy } from './features/topics/topic-api.ts'
+export type { MessageArrival, TraceOptions } from './features/topics/tracing.ts'
+export type { MessageTotals } from './transport/message-counts.ts'
+export type { StormSource } from './transport/storm-api.ts'
+
 /** The default settings of each feature. The defaults of the SWIM membership protocol are in `PROFILES`. */
 export const DEFAULTS: {
   readonly accrual: typeof ACCRUAL_DEFAULTS

@@ -33,9 +33,8 @@ import {
   type StoreInfo,
   type StoreSession,
   type UserEventDelivery,
-  type LinkChange,
-  type PartitionSettings,
 } from '../../../packages/hearsay/src/index.ts'
+import type { LinkChange, PartitionSettings } from '../../../packages/hearsay/src/features/partition/partition-api.ts'
 import { type VirtualNetwork, virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
 
 type DataNode = HearsayNode<ReturnType<typeof crdt | typeof payloads | typeof store>[]>

@@ -1,4 +1,5 @@
-import type { Plugin, Trust } from 'hearsay/plugin-api'
+import type { Plugin } from 'hearsay/plugin-api'
+import type { Trust } from '../../../packages/hearsay/src/node/trust.ts'
 import { describe, expect, it } from 'vitest'
 import { encodeTags } from '../../../packages/hearsay/src/codec/index.ts'
 import type { HearsayNode } from '../../../packages/hearsay/src/index.ts'

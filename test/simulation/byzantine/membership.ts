@@ -1,6 +1,7 @@
 import type { Plugin, PluginContext } from 'hearsay/plugin-api'
 import { PacketCodec } from '../../../packages/hearsay/src/codec/index.ts'
-import type { Channel, Env, Message, PeerId } from '../../../packages/hearsay/src/core/index.ts'
+import type { Env, Message, PeerId } from '../../../packages/hearsay/src/core/index.ts'
+import type { Channel } from '../../../packages/hearsay/src/core/env.ts'
 import type { MemberView } from '../../../packages/hearsay/src/core/ports.ts'
 import type { NodeHost } from '../../../packages/hearsay/src/host/host.ts'
 import { type Query, SERF_TAGS } from '../../../packages/hearsay/src/membership/serf/messages.ts'

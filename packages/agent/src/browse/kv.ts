@@ -1,5 +1,6 @@
 import { HearsayError } from 'hearsay'
-import type { StrongEntry, StrongOperation, StrongStore } from 'hearsay/plugins'
+import type { StrongEntry, StrongStore } from 'hearsay/plugins'
+import type { StrongOperation } from 'hearsay/unstable/admin'
 import type { AgentStores } from '../agent-stores.ts'
 import { ConsulError } from '../consul/route.ts'
 import { RequestError } from '../http/request-error.ts'

@@ -1,5 +1,6 @@
 import { formatHostPort } from 'hearsay-common'
-import type { CatalogNode, ServiceInstance } from 'hearsay/plugins'
+import type { ServiceInstance } from 'hearsay/plugins'
+import type { CatalogNode } from 'hearsay/unstable/admin'
 import { SCHEMA } from '../http/responses.ts'
 import type { AgentNode } from '../options.ts'
 import type { CheckSummary, ServiceResponse, ServicesResponse } from './responses.ts'

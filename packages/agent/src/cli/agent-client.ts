@@ -1,6 +1,7 @@
 import type { IncomingMessage } from 'node:http'
 import { buffer } from 'node:stream/consumers'
-import type { Delivery, KeySelection, OrderName, OverflowPolicy, QueryOptions, RemoveOptions } from 'hearsay'
+import type { QueryOptions } from 'hearsay'
+import type { Delivery, KeySelection, OrderName, OverflowPolicy, RemoveOptions } from 'hearsay/unstable/admin'
 import type {
   AlertsResponse,
   ChangeLine,

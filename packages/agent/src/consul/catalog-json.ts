@@ -1,4 +1,5 @@
-import type { CatalogNode, HealthCheck, Service, ServiceInstance } from 'hearsay/plugins'
+import type { Service, ServiceInstance } from 'hearsay/plugins'
+import type { CatalogNode, HealthCheck } from 'hearsay/unstable/admin'
 import type { FilterShape } from './filter.ts'
 
 /** Converts a node to Consul's format. */

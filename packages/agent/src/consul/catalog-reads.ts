@@ -1,5 +1,6 @@
 import { KeyedListeners } from 'hearsay-common'
-import type { CatalogResource, CatalogView } from 'hearsay/plugins'
+import type { CatalogView } from 'hearsay/plugins'
+import type { CatalogResource } from 'hearsay/unstable/admin'
 import type { AgentNode } from '../options.ts'
 import { READY_TIMEOUT_MS } from '../readiness.ts'
 import { aclFilterHeader, mayReadCatalog } from './acl.ts'

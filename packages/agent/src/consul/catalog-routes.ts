@@ -1,6 +1,6 @@
 import { formatHostPort } from 'hearsay-common'
-import { selectInstances } from 'hearsay/unstable/admin'
-import type { CatalogNode, ServiceInstance } from 'hearsay/plugins'
+import { type CatalogNode, selectInstances } from 'hearsay/unstable/admin'
+import type { ServiceInstance } from 'hearsay/plugins'
 import { requireSomeRead } from './acl.ts'
 import {
   catalogServiceJson,

@@ -1,4 +1,5 @@
-import type { CatalogNode, CatalogView, ServiceInstance } from 'hearsay/plugins'
+import type { CatalogView, ServiceInstance } from 'hearsay/plugins'
+import type { CatalogNode } from 'hearsay/unstable/admin'
 import type { ConsulRequest } from './route.ts'
 
 /** Resolves `text` to a node name. As in Consul, `text` may be the name in any letter case, or the node's id. */

@@ -1,5 +1,5 @@
 import { escapeForTerminal } from 'hearsay-common'
-import type { HistoryEntry, MemberHistory, ProbeFailure } from 'hearsay'
+import type { HistoryEntry, MemberHistory, ProbeFailure } from 'hearsay/unstable/admin'
 
 /** A readable description of a history entry, or of the last acknowledged probe. */
 export interface TimelineEntry {

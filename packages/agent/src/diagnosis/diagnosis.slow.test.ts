@@ -1,4 +1,5 @@
-import type { HistoryEntry, Member, MemberStatus } from 'hearsay'
+import type { Member, MemberStatus } from 'hearsay'
+import type { HistoryEntry } from 'hearsay/unstable/admin'
 import type { VirtualNodeOptions } from 'hearsay/testing'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { type DataNetwork, dataNetwork, type DataNode } from '../../../../test/support/data-node.ts'

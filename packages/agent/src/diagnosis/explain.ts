@@ -1,4 +1,5 @@
-import type { HistoryEntry, Member } from 'hearsay'
+import type { Member } from 'hearsay'
+import type { HistoryEntry } from 'hearsay/unstable/admin'
 import { formatDurationUnits } from 'hearsay-common'
 import type { OpinionResponse } from './responses.ts'
 

@@ -1,14 +1,5 @@
-import type {
-  Finding,
-  HearsayNode,
-  JoinResult,
-  Member,
-  MemberHistory,
-  NodeStats,
-  PartitionView,
-  SeedState,
-  StoreInfo,
-} from 'hearsay'
+import type { Finding, HearsayNode, JoinResult, Member, NodeStats, PartitionView, StoreInfo } from 'hearsay'
+import type { MemberHistory, SeedState } from 'hearsay/unstable/admin'
 import { isVisitor } from 'hearsay-common'
 import type { StoreApi } from 'hearsay/plugins'
 import { redactSeed } from '../config/redact.ts'

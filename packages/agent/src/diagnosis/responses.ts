@@ -1,4 +1,5 @@
-import type { HistoryEntry, MemberHistory, MemberStatus } from 'hearsay'
+import type { MemberStatus } from 'hearsay'
+import type { HistoryEntry, MemberHistory } from 'hearsay/unstable/admin'
 import * as v from 'valibot'
 import { readPeerJson } from '../peer-json.ts'
 

@@ -1,6 +1,6 @@
-import type { HearsayNode, HistoryEntry, Member, MemberHistory, QueryOptions } from 'hearsay'
+import type { HearsayNode, Member, QueryOptions } from 'hearsay'
 import { encodeUtf8, isVisitor } from 'hearsay-common'
-import { DIAGNOSTICS } from 'hearsay/unstable/admin'
+import { DIAGNOSTICS, type HistoryEntry, type MemberHistory } from 'hearsay/unstable/admin'
 import { describeHistory, type TimelineEntry } from './describe-history.ts'
 import { explainQuarantine } from './explain-quarantine.ts'
 import { describeRefusals, explainRevocation, revokedMembers } from './explain-strict.ts'

@@ -4,8 +4,8 @@ import { connect, type Socket } from 'node:net'
 import { decode, encode, type OptAnswer, streamEncode } from 'dns-packet'
 import { randomInt, Rng } from 'hearsay-common'
 import { socketShare } from 'hearsay-common/node'
-import { CatalogTable } from 'hearsay/unstable/admin'
-import type { HealthCheck, HealthStatus, NodeDescription, Service } from 'hearsay/plugins'
+import { CatalogTable, type HealthCheck, type NodeDescription } from 'hearsay/unstable/admin'
+import type { HealthStatus, Service } from 'hearsay/plugins'
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import {
   type DnsQuestion,

@@ -1,4 +1,5 @@
-import type { CatalogNode, ServiceInstance } from 'hearsay/plugins'
+import type { ServiceInstance } from 'hearsay/plugins'
+import type { CatalogNode } from 'hearsay/unstable/admin'
 
 /** A DNS lookup that the local catalog cannot answer. Either `service` or `node` is set. The name is lowercase. */
 export interface RemoteRequest {

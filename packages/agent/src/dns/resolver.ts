@@ -1,5 +1,6 @@
 import { errorMessage, formatIp, parseIp, Rng, shuffle } from 'hearsay-common'
-import type { Catalog, CatalogNode, ServiceInstance } from 'hearsay/plugins'
+import type { Catalog, ServiceInstance } from 'hearsay/plugins'
+import type { CatalogNode } from 'hearsay/unstable/admin'
 import type { DnsSettings } from './dns-options.ts'
 import type { Answer } from './message.ts'
 import { type ParsedName, parseName, type ServiceName } from './names.ts'

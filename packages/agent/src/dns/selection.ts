@@ -1,5 +1,6 @@
 import { parseIp, toHex } from 'hearsay-common'
-import type { CatalogNode, ServiceInstance } from 'hearsay/plugins'
+import type { ServiceInstance } from 'hearsay/plugins'
+import type { CatalogNode } from 'hearsay/unstable/admin'
 import { type DnsSettings, serviceTtl } from './dns-options.ts'
 import type { ServiceName } from './names.ts'
 import { addressRecord, type DnsRecord, isHostName, metaRecords, nameRecord, srvRecord, TYPE } from './records.ts'

@@ -1,6 +1,5 @@
 import { HearsayError } from 'hearsay'
-import { CatalogTable, LIMITS, toNode } from 'hearsay/unstable/admin'
-import type { CatalogNode } from 'hearsay/plugins'
+import { type CatalogNode, CatalogTable, LIMITS, toNode } from 'hearsay/unstable/admin'
 import * as v from 'valibot'
 import type { RemoteLookup } from '../dns/remote-lookup.ts'
 import type { AgentNode } from '../options.ts'

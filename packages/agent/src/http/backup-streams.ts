@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
-import type { BackupProgress, BackupReader, BackupWriter, RestoreChange, RestoreOptions, RestoreResult } from 'hearsay'
+import type { RestoreOptions, RestoreResult } from 'hearsay'
+import type { BackupProgress, BackupReader, BackupWriter, RestoreChange } from 'hearsay/unstable/admin'
 import { LineStream } from './line-stream.ts'
 import { RequestError } from './request-error.ts'
 import type { RestoreLine } from './store-responses.ts'

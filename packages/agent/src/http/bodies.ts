@@ -1,5 +1,6 @@
 import * as v from 'valibot'
-import type { CodecName, Delivery, OrderName, OverflowPolicy, QueryOptions } from 'hearsay'
+import type { CodecName, QueryOptions } from 'hearsay'
+import type { Delivery, OrderName, OverflowPolicy } from 'hearsay/unstable/admin'
 import { CHOICES, LIMITS } from 'hearsay/unstable/admin'
 import { LOG_LEVELS, type LogLevel } from '../log/log-level.ts'
 

@@ -1,4 +1,5 @@
-import type { KeyReport, RetiringKeys, RotationStep } from 'hearsay'
+import type { KeyReport } from 'hearsay'
+import type { RetiringKeys, RotationStep } from 'hearsay/unstable/admin'
 import type { Versioned } from './responses.ts'
 
 /** `GET keys`, `POST keys/install`, `POST keys/use` and `POST keys/remove`. */

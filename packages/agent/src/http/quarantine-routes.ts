@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify'
 import type { HearsayNode } from 'hearsay'
-import type { ReputationReport } from 'hearsay/plugins'
+import type { ReputationReport } from 'hearsay/unstable/admin'
 import { quarantineBody } from './bodies.ts'
 import { RequestError } from './request-error.ts'
 import { SCHEMA, type Versioned } from './responses.ts'

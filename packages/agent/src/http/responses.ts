@@ -4,7 +4,6 @@ import type {
   JoinResult,
   LeaveResult,
   Member,
-  MessageArrival,
   MessageTrace,
   NodeEvent,
   NodeStats,
@@ -19,6 +18,7 @@ import type {
   TopicMessage,
   UserEventDelivery,
 } from 'hearsay'
+import type { MessageArrival } from 'hearsay/unstable/admin'
 import { describeStructured } from '../describe-structured.ts'
 import type { CatalogStats, FederationStats, PayloadsStats } from 'hearsay/plugins'
 import type { HandlerStats } from '../handlers/handler-stats.ts'

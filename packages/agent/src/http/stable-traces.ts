@@ -1,4 +1,5 @@
-import type { HearsayNode, MessageTrace, TraceOptions } from 'hearsay'
+import type { HearsayNode, MessageTrace } from 'hearsay'
+import type { TraceOptions } from 'hearsay/unstable/admin'
 
 const MAX_TRACES = 100
 

@@ -1,4 +1,5 @@
-import type { CodecName, KeySelection, RestoreOptions } from 'hearsay'
+import type { CodecName, RestoreOptions } from 'hearsay'
+import type { KeySelection } from 'hearsay/unstable/admin'
 import * as v from 'valibot'
 import { codecField, hasAtMostOnePayload, BOTH_PAYLOADS_MESSAGE, payloadFields, type PayloadBody } from './bodies.ts'
 

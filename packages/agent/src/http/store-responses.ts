@@ -1,14 +1,5 @@
-import type {
-  ComparisonInfo,
-  KeyDifference,
-  LastWrite,
-  RestoreChange,
-  RestoreResult,
-  StoredChange,
-  StoredEntry,
-  StoreDifference,
-  StoreInfo,
-} from 'hearsay'
+import type { RestoreResult, StoredChange, StoredEntry, StoreDifference, StoreInfo } from 'hearsay'
+import type { ComparisonInfo, KeyDifference, LastWrite, RestoreChange } from 'hearsay/unstable/admin'
 import { type PayloadLine, payloadLine, SCHEMA, type Versioned } from './responses.ts'
 
 /** The state of a store in JSON form. */

@@ -1,5 +1,6 @@
 import type { FastifyInstance, FastifyReply } from 'fastify'
-import type { ReplicatedStore, StoredWrite, WriteAckOptions } from 'hearsay'
+import type { ReplicatedStore, StoredWrite } from 'hearsay'
+import type { WriteAckOptions } from 'hearsay/unstable/admin'
 import type { AgentStores } from '../agent-stores.ts'
 import { encodeText } from '../encode-text.ts'
 import { decodePayload } from './bodies.ts'

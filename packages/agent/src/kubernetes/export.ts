@@ -1,5 +1,6 @@
 import type { Finding } from 'hearsay'
-import type { ExternalNode, ServiceRegistration } from 'hearsay/plugins'
+import type { ServiceRegistration } from 'hearsay/plugins'
+import type { ExternalNode } from 'hearsay/unstable/admin'
 import { type Definition, importedName, parseDefinition, shortHash } from './definition.ts'
 import { CatalogNames } from './names.ts'
 import { type ClusterState, isManaged, keyOf, type KubeService, type KubeSlice } from './objects.ts'

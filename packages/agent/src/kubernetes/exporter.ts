@@ -1,6 +1,7 @@
 import type { Finding } from 'hearsay'
 import { errorMessage } from 'hearsay-common'
-import type { Catalog, ExternalNode } from 'hearsay/plugins'
+import type { Catalog } from 'hearsay/plugins'
+import type { ExternalNode } from 'hearsay/unstable/admin'
 import { exportCluster, manifestOf } from './export.ts'
 import type { ClusterState } from './objects.ts'
 import { problem } from './problems.ts'

@@ -1,4 +1,4 @@
-import type { StrongRange } from 'hearsay/plugins'
+import type { StrongRange } from 'hearsay/unstable/admin'
 import type { BlockingQueries } from '../consul/blocking.ts'
 import { indexParam } from '../consul/query.ts'
 import type { ConsulRequest, ConsulResponse } from '../consul/route.ts'

@@ -1,5 +1,5 @@
 import { KeyedListeners } from 'hearsay-common'
-import type { StrongRange } from 'hearsay/plugins'
+import type { StrongRange } from 'hearsay/unstable/admin'
 import { PrefixMap } from './prefix-map.ts'
 
 const MAX_REMEMBERED_KEYS = 16_384

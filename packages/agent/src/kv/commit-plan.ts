@@ -1,4 +1,5 @@
-import type { StrongEntry, StrongGuard, StrongOperation } from 'hearsay/plugins'
+import type { StrongEntry } from 'hearsay/plugins'
+import type { StrongGuard, StrongOperation } from 'hearsay/unstable/admin'
 import { decodeValue, encodeValue, type KvEntry } from './entry.ts'
 import { isTreeVerb, type KvOperation } from './operations.ts'
 import { FOLDERS } from './strong-reader.ts'

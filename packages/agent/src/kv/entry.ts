@@ -1,4 +1,4 @@
-import type { StrongRange } from 'hearsay/plugins'
+import type { StrongRange } from 'hearsay/unstable/admin'
 import { stringify } from '../consul/response-body.ts'
 import { consulIndex } from './consul-index.ts'
 

@@ -1,5 +1,5 @@
 import { BoundedMap } from 'hearsay-common'
-import type { StrongRange } from 'hearsay/plugins'
+import type { StrongRange } from 'hearsay/unstable/admin'
 import { entryText, type KvEntry } from './entry.ts'
 import { PrefixMap } from './prefix-map.ts'
 

@@ -1,6 +1,6 @@
 import { HearsayError, type ReplicatedStore } from 'hearsay'
 import { clockIndex } from 'hearsay-common'
-import type { StrongRange } from 'hearsay/plugins'
+import type { StrongRange } from 'hearsay/unstable/admin'
 import { ConsulError } from '../consul/route.ts'
 import { ChangeIndex } from './change-index.ts'
 import { consulIndex } from './consul-index.ts'

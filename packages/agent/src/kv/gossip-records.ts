@@ -1,7 +1,7 @@
 // A key that is too long for a replicated store is saved under its head and its hash, and in full before its value.
 import { createHash } from 'node:crypto'
 import type { ReplicatedStore } from 'hearsay'
-import type { StrongRange } from 'hearsay/plugins'
+import type { StrongRange } from 'hearsay/unstable/admin'
 import { decodeValue, encodeValue, type KvValue } from './entry.ts'
 
 const MAX_STORED_KEY_BYTES = 512

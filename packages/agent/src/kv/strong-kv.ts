@@ -1,4 +1,5 @@
-import type { StrongEntry, StrongRange, StrongStore } from 'hearsay/plugins'
+import type { StrongEntry, StrongStore } from 'hearsay/plugins'
+import type { StrongRange } from 'hearsay/unstable/admin'
 import { ConcurrencyLimit } from '../concurrency-limit.ts'
 import { isUuid } from '../consul/query.ts'
 import { ConsulError } from '../consul/route.ts'

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { HearsayError } from 'hearsay'
-import type { StrongChange, StrongEntry, StrongRange, StrongSnapshot, StrongStore } from 'hearsay/plugins'
+import type { StrongEntry, StrongStore } from 'hearsay/plugins'
+import type { StrongChange, StrongRange, StrongSnapshot } from 'hearsay/unstable/admin'
 import { ChangeIndex } from './change-index.ts'
 import type { Listing } from './entry.ts'
 import { retryConflicts } from './retry.ts'

@@ -1,4 +1,5 @@
-import type { HearsayNode, MessageTotals } from 'hearsay'
+import type { HearsayNode } from 'hearsay'
+import type { MessageTotals } from 'hearsay/unstable/admin'
 import type { Metric } from 'hearsay/unstable/admin'
 import type { DnsStats } from '../dns/dns-server.ts'
 import type { RequestTimer } from './request-times.ts'

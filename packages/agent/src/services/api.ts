@@ -1,5 +1,6 @@
 import type { Overrides } from 'hearsay'
-import type { HealthCheck, HealthStatus, Service } from 'hearsay/plugins'
+import type { HealthStatus, Service } from 'hearsay/plugins'
+import type { HealthCheck } from 'hearsay/unstable/admin'
 
 /**
  * A health check. Set exactly one kind: `http`, `tcp`, `grpc`, `args`, `ttlMs`, or an alias (`aliasService` or

@@ -1,7 +1,14 @@
 import { HearsayError } from 'hearsay'
 import { errorMessage } from 'hearsay-common'
-import { checkWeight, encodeRecord, LIMITS, toNode, toService, weightOf } from 'hearsay/unstable/admin'
-import type { HealthCheck } from 'hearsay/plugins'
+import {
+  checkWeight,
+  encodeRecord,
+  type HealthCheck,
+  LIMITS,
+  toNode,
+  toService,
+  weightOf,
+} from 'hearsay/unstable/admin'
 import type { LocalService, ServiceOptions } from './api.ts'
 import { type Check, maintenanceCheck, reject, toDefinitions } from './definitions.ts'
 import { MAX_OUTPUT_BYTES, truncate } from './probes/probe.ts'

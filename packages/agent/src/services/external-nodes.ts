@@ -7,8 +7,13 @@ import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promi
 import { HearsayError, type NodeWarning, type ReplicatedStore } from 'hearsay'
 import { errorMessage } from 'hearsay-common'
 import { isDiskFailure } from 'hearsay-common/io'
-import { catalogHooks, checkFolder } from 'hearsay/unstable/admin'
-import type { ExternalNode, HealthCheck, NodeDescription } from 'hearsay/plugins'
+import {
+  catalogHooks,
+  checkFolder,
+  type ExternalNode,
+  type HealthCheck,
+  type NodeDescription,
+} from 'hearsay/unstable/admin'
 import { findTokenDirectory } from '../access/token-files.ts'
 import { diskOf } from '../faults.ts'
 import type { AgentNode, AgentOptions } from '../options.ts'

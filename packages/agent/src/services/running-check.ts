@@ -1,4 +1,5 @@
-import type { Catalog, HealthCheck, HealthStatus } from 'hearsay/plugins'
+import type { Catalog, HealthStatus } from 'hearsay/plugins'
+import type { HealthCheck } from 'hearsay/unstable/admin'
 import { monotonicMs } from '../boot.ts'
 import { followAlias } from './alias.ts'
 import type { LocalCheck } from './api.ts'

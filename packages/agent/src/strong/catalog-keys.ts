@@ -1,5 +1,5 @@
-import { catalogHooks, decodeRecord } from 'hearsay/unstable/admin'
-import type { Catalog, StrongOperation } from 'hearsay/plugins'
+import { catalogHooks, decodeRecord, type StrongOperation } from 'hearsay/unstable/admin'
+import type { Catalog } from 'hearsay/plugins'
 
 /** How long a request waits for the strong store to confirm a write, or for the local copy to catch up. */
 export const CONFIRM_TIMEOUT_MS = 5000

@@ -2,8 +2,16 @@ import { HearsayError, type NodeWarning } from 'hearsay'
 import { errorMessage } from 'hearsay-common'
 import { Waiters } from 'hearsay-common/io'
 import { NODE_CLOCK } from 'hearsay-common/node'
-import { CatalogTable, decodeRecord, toNode, toService, withSerfHealth } from 'hearsay/unstable/admin'
-import type { CatalogView, NodeDescription, Service, StrongChange, StrongStore } from 'hearsay/plugins'
+import {
+  CatalogTable,
+  decodeRecord,
+  type NodeDescription,
+  type StrongChange,
+  toNode,
+  toService,
+  withSerfHealth,
+} from 'hearsay/unstable/admin'
+import type { CatalogView, Service, StrongStore } from 'hearsay/plugins'
 import { toExternalNode } from '../services/external-nodes.ts'
 import { CONFIRM_TIMEOUT_MS, KEYS, textOf } from './catalog-keys.ts'
 import { decodeParts } from './external-writer.ts'

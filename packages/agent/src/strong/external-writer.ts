@@ -1,5 +1,6 @@
 import { HearsayError } from 'hearsay'
-import type { StrongOperation, StrongStore } from 'hearsay/plugins'
+import type { StrongStore } from 'hearsay/plugins'
+import type { StrongOperation } from 'hearsay/unstable/admin'
 import type { LocalService } from '../services/api.ts'
 import type { ExternalCheck, ExternalParts } from '../services/external-nodes.ts'
 import { KEYS, put, textOf } from './catalog-keys.ts'

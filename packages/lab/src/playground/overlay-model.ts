@@ -1,4 +1,5 @@
-import { type Channel, type Env, type LayerEvent, type Message, type PeerId, WrappedEnv } from 'hearsay/core'
+import { type Env, type LayerEvent, type Message, type PeerId, WrappedEnv } from 'hearsay/core'
+import type { Channel } from 'hearsay/unstable'
 import type { Envelope } from 'hearsay/unstable'
 import type { MountLayers } from '../layers/layer-cluster.ts'
 import { emptyCurve, hopCurve } from './curves.ts'

@@ -1,4 +1,5 @@
-import type { MemberView, Message, PeerId } from 'hearsay/core'
+import type { Message, PeerId } from 'hearsay/core'
+import type { MemberView } from 'hearsay/unstable'
 import { type MemberState, NO_ROW, type Row } from 'hearsay/unstable'
 
 /**

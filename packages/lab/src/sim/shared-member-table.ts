@@ -1,4 +1,5 @@
-import type { MemberView, PeerId } from 'hearsay/core'
+import type { PeerId } from 'hearsay/core'
+import type { MemberView } from 'hearsay/unstable'
 import {
   Bitset,
   Permutation,

@@ -1,4 +1,5 @@
-import type { RestoreChange, RestoreResult } from 'hearsay'
+import type { RestoreResult } from 'hearsay'
+import type { RestoreChange } from 'hearsay/unstable/admin'
 import { escapeForTerminal, plural } from 'hearsay-common'
 import { Upload } from '../agent-connection.ts'
 import { type ClientOptions, createContext } from '../command-context.ts'

@@ -1,5 +1,5 @@
 import { Command } from 'commander'
-import type { BroadcastStats } from 'hearsay/plugins'
+import type { BroadcastStats } from 'hearsay/unstable/admin'
 import type { HandlerStats, InfoResponse } from '../../index.ts'
 import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
 import { examples } from '../help.ts'

@@ -1,5 +1,5 @@
 import { Command, Option } from 'commander'
-import type { OrderName, OverflowPolicy } from 'hearsay'
+import type { OrderName, OverflowPolicy } from 'hearsay/unstable/admin'
 import { escapeForTerminal } from 'hearsay-common'
 import pc from 'picocolors'
 import type { TopicLine } from '../../index.ts'

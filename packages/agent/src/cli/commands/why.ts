@@ -1,5 +1,5 @@
 import { Command } from 'commander'
-import type { PhiCurve } from 'hearsay'
+import type { PhiCurve } from 'hearsay/unstable/admin'
 import type { Opinion, WhyResponse } from '../../index.ts'
 import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
 import { examples } from '../help.ts'

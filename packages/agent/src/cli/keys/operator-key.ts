@@ -1,4 +1,4 @@
-import type { KeyChange } from 'hearsay'
+import type { KeyChange } from 'hearsay/unstable/admin'
 import { errorMessage, unquote, withoutComments } from 'hearsay-common'
 import type { AgentClient } from '../agent-client.ts'
 import type { ClientOptions } from '../command-context.ts'

@@ -1,4 +1,5 @@
-import type { BrokenLink, PartitionEvent, PartitionView } from 'hearsay'
+import type { PartitionEvent, PartitionView } from 'hearsay'
+import type { BrokenLink } from 'hearsay/unstable/admin'
 import { escapeForTerminal } from 'hearsay-common'
 
 /** Formats a partition event as one line. */

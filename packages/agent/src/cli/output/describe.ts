@@ -1,4 +1,5 @@
-import type { Member, MemberStatus, StormSource } from 'hearsay'
+import type { Member, MemberStatus } from 'hearsay'
+import type { StormSource } from 'hearsay/unstable/admin'
 import { escapeForTerminal } from 'hearsay-common'
 import type { HealthStatus } from 'hearsay/plugins'
 import pc from 'picocolors'

@@ -43,10 +43,10 @@ export interface SessionStoreOptions {
 }
 
 /** Receives the error or the result of a call to the session store. */
-export type SessionCallback<T = void> = (error: unknown, result?: T) => void
+type SessionCallback<T = void> = (error: unknown, result?: T) => void
 
 /** A session in the result of {@link SessionStore.all}. */
-export type ListedSession = SessionData & { id: string }
+type ListedSession = SessionData & { id: string }
 
 /** The state of a session in the map when it was loaded or saved. */
 interface Stored {

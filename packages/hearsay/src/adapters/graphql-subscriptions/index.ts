@@ -1,2 +1,2 @@
 /** hearsay/graphql-subscriptions: a `PubSubEngine` that delivers to the subscribers on all members, without Redis. */
-export { HearsayPubSub, type HearsayPubSubEvents, type HearsayPubSubOptions } from './hearsay-pubsub.ts'
+export { HearsayPubSub, type HearsayPubSubOptions } from './hearsay-pubsub.ts'

@@ -1,3 +1,2 @@
 /** hearsay/grpc: a grpc-js name resolver. It finds gRPC servers by looking at the members' tags. */
 export { grpcResolver, type GrpcResolverOptions } from './grpc-resolver.ts'
-export type { GrpcModule } from './resolver.ts'

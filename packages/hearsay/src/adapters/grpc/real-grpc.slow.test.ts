@@ -6,7 +6,8 @@ import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import { createNode } from '../../index.ts'
 import { catalog } from '../../plugins.ts'
 import { virtualNetwork } from '../../testing/index.ts'
-import { type GrpcModule, grpcResolver } from './index.ts'
+import { grpcResolver } from './index.ts'
+import type { GrpcModule } from './resolver.ts'
 
 const toBytes = (text: string): Buffer => Buffer.from(text)
 const METHOD = {

@@ -7,7 +7,7 @@ import type { MetricLabels } from '../metrics/family.ts'
 import { exportNode, type Metric } from '../metrics/node-metrics.ts'
 
 /** The methods of a `Registry` that are used. The class has a type parameter only since prom-client 15. */
-export type MetricRegistry = Pick<Registry, 'registerMetric' | 'removeSingleMetric'>
+type MetricRegistry = Pick<Registry, 'registerMetric' | 'removeSingleMetric'>
 
 /** Options for {@link prometheus}. */
 export interface PrometheusOptions {

@@ -17,8 +17,6 @@ import { Channel } from './channel.ts'
 import type { Namespace } from './packet-codec.ts'
 import type { AdapterNode } from './servers.ts'
 
-export type { AdapterNode } from './servers.ts'
-
 /** Options for {@link createAdapter}. */
 export interface AdapterOptions {
   /**

@@ -3,4 +3,3 @@
  * and Fastify.
  */
 export { type ForwardMiddleware, type ForwardOptions, forwardToOwner } from './forward-to-owner.ts'
-export type { KeyOwners } from './next-hop.ts'

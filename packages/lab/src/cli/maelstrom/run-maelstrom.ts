@@ -1,6 +1,6 @@
 import { CliError, EXIT } from 'hearsay-agent/internal'
 import { didYouMean } from 'hearsay-common'
-import type { LagEvent } from 'hearsay/core'
+import type { LagEvent } from 'hearsay/unstable'
 import { TimerDriver } from 'hearsay/unstable/node'
 import {
   isWorkload,

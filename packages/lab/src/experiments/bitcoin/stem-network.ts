@@ -8,7 +8,6 @@ import {
   StemRelay,
 } from 'hearsay-extras/unstable'
 import {
-  type Channel,
   type DeliveredEvent,
   type Dissemination,
   type Env,
@@ -18,6 +17,7 @@ import {
   type PeerId,
   WrappedEnv,
 } from 'hearsay/core'
+import type { Channel } from 'hearsay/unstable'
 import type { Simulation } from 'hearsay/unstable'
 import { type Graph, staticSampler, randomGraph } from '../../layers/random-graph.ts'
 import { LONG_TIMEOUT_MS, relayNetwork } from '../../layers/relay-network.ts'

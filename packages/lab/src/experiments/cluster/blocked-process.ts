@@ -1,5 +1,6 @@
 import { randomFloat } from 'hearsay-common'
-import type { Channel, Env, Layer, LayerEvent, Message, PeerId } from 'hearsay/core'
+import type { Env, Layer, LayerEvent, Message, PeerId } from 'hearsay/core'
+import type { Channel } from 'hearsay/unstable'
 import { SWIM_TAGS } from 'hearsay/unstable'
 import { type Gate, GatedEnv } from './gated-env.ts'
 

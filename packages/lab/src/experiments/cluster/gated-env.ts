@@ -1,4 +1,5 @@
-import { type Channel, type Env, type Message, type PeerId, type TimerId, WrappedEnv } from 'hearsay/core'
+import { type Env, type Message, type PeerId, type TimerId, WrappedEnv } from 'hearsay/core'
+import type { Channel } from 'hearsay/unstable'
 
 /** Blocks a process: while the gate is closed, the process neither sends nor receives. */
 export interface Gate {

@@ -1,5 +1,6 @@
 import type { SwimOptions } from 'hearsay'
-import type { Env, Layer, MembershipEvent, MemberView } from 'hearsay/core'
+import type { Env, Layer, MembershipEvent } from 'hearsay/core'
+import type { MemberView } from 'hearsay/unstable'
 import {
   type AccrualOptions,
   BARE_VERSIONS,

@@ -8,7 +8,8 @@ import {
   topicScoreOptions,
   unsignedPolicy,
 } from 'hearsay-extras/unstable'
-import { type Channel, type Env, type Message, type PeerId, WrappedEnv } from 'hearsay/core'
+import { type Env, type Message, type PeerId, WrappedEnv } from 'hearsay/core'
+import type { Channel } from 'hearsay/unstable'
 import { quantile } from '../measure.ts'
 import { linkLatency, randomLinks, TOPIC, TopicNet } from './topic-net.ts'
 

@@ -7,15 +7,8 @@ import {
   sizeOfRpc,
   unsignedPolicy,
 } from 'hearsay-extras/unstable'
-import {
-  type Channel,
-  type Env,
-  type Layer,
-  type Message,
-  type PeerId,
-  type TopicMessageEvent,
-  WrappedEnv,
-} from 'hearsay/core'
+import { type Env, type Layer, type Message, type PeerId, type TopicMessageEvent, WrappedEnv } from 'hearsay/core'
+import type { Channel } from 'hearsay/unstable'
 import type { NetworkOptions, Simulation } from 'hearsay/unstable'
 import { LayerCluster } from '../../layers/layer-cluster.ts'
 

@@ -7,7 +7,8 @@ import {
   type RumorMessage,
   type RumorOptions,
 } from 'hearsay-extras/unstable'
-import { type Channel, type DeliveredEvent, type Env, type PeerId, type PeerSampler, WrappedEnv } from 'hearsay/core'
+import { type DeliveredEvent, type Env, type PeerId, type PeerSampler, WrappedEnv } from 'hearsay/core'
+import type { Channel } from 'hearsay/unstable'
 import type { Latency, Simulation } from 'hearsay/unstable'
 import { LayerCluster } from '../../layers/layer-cluster.ts'
 import { UniformSampler } from '../../protocols/uniform-sampler.ts'

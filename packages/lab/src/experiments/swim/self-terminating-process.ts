@@ -1,5 +1,4 @@
 import {
-  type Channel,
   type Env,
   type Layer,
   type LayerEvent,
@@ -9,6 +8,7 @@ import {
   type TimerId,
   WrappedEnv,
 } from 'hearsay/core'
+import type { Channel } from 'hearsay/unstable'
 import {
   type Alive,
   BARE_VERSIONS,

@@ -1,5 +1,5 @@
 import { choices, COUNT, DELAY, integers, resolveOptions } from 'hearsay-common'
-import type { Channel } from 'hearsay/core'
+import type { Channel } from 'hearsay/unstable'
 
 /** Options for eager push. By default, messages are flooded as datagrams. The defaults are not from a paper. */
 export interface EagerPushOptions {

@@ -1,5 +1,6 @@
 import type { HearsayNode } from 'hearsay'
-import type { Plugin, Signatures, Statement } from 'hearsay/plugin-api'
+import type { Plugin } from 'hearsay/plugin-api'
+import type { Signatures, Statement } from 'hearsay/unstable'
 
 /**
  * A payment. Each payer numbers its payments. Two different payments with the same payer and number are a double spend.

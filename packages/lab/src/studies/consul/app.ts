@@ -1,12 +1,12 @@
 import type { HearsayNode, NodeOptions } from 'hearsay'
 import {
   catalog,
-  type FederatedQuery,
   federation,
   type FederationOptions,
   type ServiceInstance,
   type ServiceRegistration,
 } from 'hearsay/plugins'
+import type { FederatedQuery } from 'hearsay/unstable'
 
 type Plugins = [ReturnType<typeof catalog>, ReturnType<typeof federation>]
 

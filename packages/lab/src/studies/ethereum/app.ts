@@ -1,6 +1,7 @@
 import { EventEmitter } from 'node:events'
 import { type Gossipsub, gossipsub } from 'hearsay-extras'
-import type { Plugin, PluginContext, Signatures } from 'hearsay/plugin-api'
+import type { Plugin, PluginContext } from 'hearsay/plugin-api'
+import type { Signatures } from 'hearsay/unstable'
 import { payloads, type PayloadsApi, rpc } from 'hearsay/plugins'
 import { type Duties, hash, pack, sign, unpack, verifyHeader, verifyProof, verifyVote, type Vote } from './messages.ts'
 

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import type { Signatures } from 'hearsay/plugin-api'
+import type { Signatures } from 'hearsay/unstable'
 
 /** A block header. `parent`, `body` and `state` are hashes. */
 export type Header = { readonly slot: number; readonly parent: string; readonly body: string; readonly state: string }

@@ -1,5 +1,5 @@
 import type { EvidenceResponse, StatsResponse } from 'hearsay-agent'
-import type { StormSource } from 'hearsay'
+import type { StormSource } from 'hearsay/unstable/admin'
 import { Chart } from '../../views/chart.tsx'
 import { duration, number, percent, shorten } from '../../views/format.ts'
 import { Badge, Banner, Card, Empty, Page, Stat, Stats } from '../../views/parts.tsx'
