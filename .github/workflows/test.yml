@@ -25,6 +25,8 @@ jobs:
         suite: ['test', 'test:full', 'test:interop']
     steps:
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the check `released-examples` reads the first release
       - uses: actions/setup-node@v4
         with:
           node-version: '26'

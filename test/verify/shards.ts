@@ -39,7 +39,7 @@ export const SHARDS: Readonly<Record<string, Shard>> = {
   ),
   release: shard(
     2,
-    'dashboard-heap consumer platforms recipes runbooks package site quick-starts plugins playground dashboard sweep',
+    'dashboard-heap consumer platforms recipes runbooks package site quick-starts released-examples plugins playground dashboard sweep',
   ),
   load: shard(
     1,

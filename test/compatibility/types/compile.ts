@@ -8,17 +8,18 @@ export interface CompilerError {
   readonly text: string
 }
 
-/** Type-checks programs against the sources in a temporary directory, and returns the errors of each. */
+/** Type-checks programs in a temporary directory, by default against the sources, and returns the errors of each. */
 export async function compile(
   root: string,
   programs: Readonly<Record<string, string>>,
+  compilerOptions: object = {},
 ): Promise<Map<string, CompilerError[]>> {
   const parent = join(root, 'node_modules', '.cache')
   mkdirSync(parent, { recursive: true })
   const folder = mkdtempSync(join(parent, 'hearsay-types-'))
   try {
     for (const [name, text] of Object.entries(programs)) writeFileSync(join(folder, `${name}.ts`), text)
-    writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify(settings(root, folder)))
+    writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify(settings(root, folder, compilerOptions)))
     const output = await runCompiler(root, folder)
     return new Map(Object.keys(programs).map((name) => [name, errorsIn(output, `${name}.ts`)]))
   } finally {
@@ -26,7 +27,7 @@ export async function compile(
   }
 }
 
-function settings(root: string, folder: string): object {
+function settings(root: string, folder: string, compilerOptions: object): object {
   const base = relative(folder, root)
   return {
     extends: `${base}/tsconfig.json`,
@@ -36,6 +37,7 @@ function settings(root: string, folder: string): object {
       noUnusedParameters: false,
       types: ['node'],
       typeRoots: [`${base}/node_modules/@types`],
+      ...compilerOptions,
     },
     include: ['*.ts'],
   }

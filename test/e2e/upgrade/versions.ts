@@ -12,6 +12,7 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { git } from '../../support/git.ts'
 import { inProject, PROJECT } from '../../support/project.ts'
 import { runProgram } from '../../support/run-program.ts'
 
@@ -87,10 +88,4 @@ async function buildRelease(tag: string, signal: AbortSignal): Promise<string> {
   } finally {
     rmSync(cwd, { recursive: true, force: true })
   }
-}
-
-/** Returns the output, or undefined on failure. CI runs the tests as root, in a clone that belongs to another user. */
-async function git(...args: string[]): Promise<string | undefined> {
-  const { code, stdout } = await runProgram('git', ['-c', 'safe.directory=*', ...args], { cwd: PROJECT })
-  return code === 0 ? stdout.trim() : undefined
 }
