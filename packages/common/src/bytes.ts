@@ -1,4 +1,4 @@
-import { flatString } from './text.ts'
+import { flatString } from './flat-string.ts'
 
 const DIGITS = Array.from('0123456789abcdef', (digit) => digit.charCodeAt(0))
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { escapeForTerminal } from './text.ts'
+import { escapeForTerminal } from './escape.ts'
 
 describe('escapeForTerminal', () => {
   it('escapes control characters, bidirectional overrides and invalid bytes', () => {

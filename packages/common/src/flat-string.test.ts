@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { flatString } from './text.ts'
+import { flatString } from './flat-string.ts'
 
 it('flatString converts any number of code units', () => {
   for (const length of [0, 1, 4096, 4097, 300_000]) {

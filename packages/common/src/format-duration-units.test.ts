@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { formatDurationUnits } from './text.ts'
+import { formatDurationUnits } from './format-duration.ts'
 
 it('formats a duration using its two largest units', () => {
   const minute = 60_000

@@ -1,5 +1,5 @@
 /** Converts between bytes and strings with one character per byte. */
-import { flatString } from './text.ts'
+import { flatString } from './flat-string.ts'
 
 /** The methods of Node.js's `Buffer` that also work on a `Uint8Array`. A browser has no equivalent. */
 const NATIVE = (Reflect.get(globalThis, 'Buffer') as { prototype: Latin1Methods } | undefined)?.prototype

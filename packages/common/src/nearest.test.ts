@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { nearest } from './text.ts'
+import { nearest } from './nearest.ts'
 
 describe('nearest', () => {
   it('returns the known name with the smallest edit distance', () => {

@@ -1,6 +1,6 @@
 import { HearsayError } from './error-classes.ts'
 import { badOption, checkString } from './errors.ts'
-import { didYouMean } from './text.ts'
+import { didYouMean } from './nearest.ts'
 import type { Overrides } from './overrides.ts'
 import { decodeUtf8, encodeUtf8, hasLoneSurrogate, utf8Length } from './utf8.ts'
 

@@ -4,7 +4,7 @@
  */
 import { BinaryReader, type BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
 import { WireError } from './error-classes.ts'
-import { flatString } from './text.ts'
+import { flatString } from './flat-string.ts'
 import { decodeUtf8, encodeUtf8 } from './utf8.ts'
 
 /** The number of items that a message may still contain. A message and its nested messages share one budget. */

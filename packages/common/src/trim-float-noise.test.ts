@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { trimFloatNoise } from './text.ts'
+import { trimFloatNoise } from './trim-float-noise.ts'
 
 describe('trimFloatNoise', () => {
   it('rounds to twelve significant digits and leaves shorter numbers unchanged', () => {

@@ -1,5 +1,5 @@
 import { decodeLatin1 } from './latin1.ts'
-import { flatString } from './text.ts'
+import { flatString } from './flat-string.ts'
 
 /**
  * Lossless UTF-8 conversion. Names from Go peers may contain invalid bytes. Each invalid byte is decoded as a lone

@@ -1,5 +1,5 @@
 import type { Finding, Member } from 'hearsay'
-import { formatDurationUnits, plural } from 'hearsay-common'
+import { formatDurationUnits, listNames, plural } from 'hearsay-common'
 import type { QuorumVoter } from 'hearsay/plugins'
 import type { Findings } from './findings.ts'
 import { nameVoter } from './quorum-survey.ts'
@@ -109,13 +109,13 @@ function checkMembers({ members }: Findings): CheckOutcome {
   const found = plural(live, 'live member') + (live === 1 && members.some(({ self }) => self) ? ' (this node)' : '')
   if (dead.length === 0) return ok(`${found}, none failed`)
   const advice = dead.length === 1 ? `hearsay why ${dead[0]}` : `hearsay why ${dead[0]}, and likewise for the others`
-  return warning(`${found}, ${dead.length} failed: ${list(dead)}`, advice)
+  return warning(`${found}, ${dead.length} failed: ${listNames(dead)}`, advice)
 }
 
 function checkAdmission({ refusedBy, streams }: Findings): CheckOutcome {
   if (refusedBy.length > 0)
     return failed(
-      `this node is not in the member list of ${list(refusedBy)}, which probably refused its join`,
+      `this node is not in the member list of ${listNames(refusedBy)}, which probably refused its join`,
       `Check the log of ${refusedBy[0]}; Consul, for example, refuses members with another "dc" tag`,
     )
   return streams.joined.length === 0 ? unknown('no other member responded') : ok('no member has refused this node')
@@ -126,7 +126,7 @@ function checkDatagrams({ comparison, members, stats }: Findings): CheckOutcome 
   const blocked = direct.filter(({ transports, status }) => transports.datagram === 'down' && isLive(status))
   if (blocked.length > 0)
     return failed(
-      `no acks from ${list(names(blocked))}, although TCP works`,
+      `no acks from ${listNames(names(blocked))}, although TCP works`,
       'A firewall is the likely cause: allow UDP between the members',
     )
   if (comparison === undefined) return unknown('not supported in the memberlist dialect')
@@ -134,7 +134,7 @@ function checkDatagrams({ comparison, members, stats }: Findings): CheckOutcome 
   const asked = responded.length + unsupported.length
   if (asked === 1 && silent.length === 0) return ok('no other members')
   if (silent.length === 0) return ok(`all ${asked} members responded to a query`)
-  return warning(`no response from ${list(silent)}`, `hearsay why ${silent[0]}`)
+  return warning(`no response from ${listNames(silent)}`, `hearsay why ${silent[0]}`)
 }
 
 function checkStreams({ streams: { joined, failed: broken }, members }: Findings): CheckOutcome {
@@ -144,7 +144,7 @@ function checkStreams({ streams: { joined, failed: broken }, members }: Findings
   const nameOf = (address: string): string => members.find((member) => member.address === address)?.name ?? address
   const failures = broken.map(({ address, reason }) => `${nameOf(address)} (${reason})`)
   return failed(
-    `state exchange failed with ${list(failures)}`,
+    `state exchange failed with ${listNames(failures)}`,
     broken.some(({ reason }) => /certificate/i.test(reason))
       ? 'Give each member a certificate from a CA that all members trust'
       : 'If the member is running, a firewall is the likely cause: allow TCP on the gossip port',
@@ -158,7 +158,7 @@ function checkLinks({ comparison, stats, self }: Findings): CheckOutcome {
   )
   if (pairs.length === 0) return ok('no connection needs a relay')
   return warning(
-    `other members relay the traffic between ${list([...new Set(pairs)].toSorted())}`,
+    `other members relay the traffic between ${listNames([...new Set(pairs)].toSorted())}`,
     'Check the firewalls and routes between them; the direct connections return by themselves',
   )
 }
@@ -168,14 +168,14 @@ function checkViews({ comparison }: Findings): CheckOutcome {
   const { disagreements, survey } = comparison
   if (survey.members.length < 2) return unknown('no other members to compare with')
   if (disagreements.length === 0) return ok(`all ${survey.members.length} responding members agree`)
-  const affected = list(disagreements.map(({ member }) => member))
+  const affected = listNames(disagreements.map(({ member }) => member))
   return warning(`views differ for ${affected}`, 'hearsay diff-views shows the differences')
 }
 
 function checkPartition({ partition, comparison }: Findings): CheckOutcome {
   if (partition === undefined) return checkVoters(comparison?.survey.members ?? [])
   const { quorumStatus, members, missing, brokenLinks } = partition
-  const detail = missing.length === 0 ? '' : `, missing ${list(missing)}`
+  const detail = missing.length === 0 ? '' : `, missing ${listNames(missing)}`
   if (quorumStatus === 'minority')
     return failed(
       `this node is in a minority of the ${members} members${detail}`,
@@ -188,13 +188,13 @@ function checkPartition({ partition, comparison }: Findings): CheckOutcome {
     )
   if (brokenLinks.length > 0)
     return warning(
-      `the link between ${list(brokenLinks.map(({ from, to }) => `${from} and ${to}`))} is down`,
+      `the link between ${listNames(brokenLinks.map(({ from, to }) => `${from} and ${to}`))} is down`,
       'Check the firewalls between them',
     )
   const minority = (comparison?.survey.members ?? []).filter((member) => member.quorumStatus === 'minority')
   if (minority.length > 0)
     return warning(
-      `this node is in the majority, but a minority is reported by ${list(minority.map(({ name }) => name))}`,
+      `this node is in the majority, but a minority is reported by ${listNames(minority.map(({ name }) => name))}`,
       'This is normal for a few seconds after a partition; otherwise run hearsay doctor there',
     )
   if (missing.length === 0) return ok(`all ${members} members are reachable`)
@@ -207,7 +207,10 @@ function checkVoters(members: readonly SurveyedMember[]): CheckOutcome {
   const without = voters.filter(({ quorumStatus }) => quorumStatus !== 'majority').map(({ name }) => name)
   if (voters.length === 0) return unknown('detection is disabled: see the "partition" setting')
   if (without.length === 0) return ok('all voters that responded are in the majority')
-  return failed(`no quorum on ${list(without)}`, 'Check the network between the voters, and start the missing ones')
+  return failed(
+    `no quorum on ${listNames(without)}`,
+    'Check the network between the voters, and start the missing ones',
+  )
 }
 
 /** Returns a row for the members without a quorum, and one for the voters. A cluster that needs no quorum gets neither. */
@@ -220,7 +223,7 @@ function checkQuorum({ quorum, reported }: Findings): CheckOutcome[] {
   // Every worker reports the same, so one finding stands for all that have its advice.
   const distinct = findings.filter((one, i) => findings.findIndex(({ advice }) => advice === one.advice) === i)
   const { message, advice } = warningFor(distinct)
-  const problem = [without.length > 0 ? `no quorum on ${list(without)}` : '', message].filter(Boolean).join('; ')
+  const problem = [without.length > 0 ? `no quorum on ${listNames(without)}` : '', message].filter(Boolean).join('; ')
   const fallback = voters.some((voter) => !voter.isLive)
     ? 'Start the missing machines, or repair the network; if they are dead, run "hearsay take-over"'
     : 'This is normal for a few seconds after a start; otherwise run hearsay doctor on that machine'
@@ -234,9 +237,9 @@ function describeVoters(voters: readonly QuorumVoter[]): CheckOutcome {
   const critical = namesOf(voters.filter(({ isCritical }) => isCritical))
   const risk = critical.length > 0 ? `the loss of ${critical.join(' or ')} would` : 'no single loss would'
   const message = [
-    `${plural(voters.length, 'voter')}: ${list(all)}`,
+    `${plural(voters.length, 'voter')}: ${listNames(all)}`,
     ...voters.filter(({ breaksTies }) => breaksTies).map(({ name }) => `${name} breaks ties`),
-    ...(missing.length > 0 ? [`missing: ${list(namesOf(missing))}`] : []),
+    ...(missing.length > 0 ? [`missing: ${listNames(namesOf(missing))}`] : []),
     ...(missing.length > 0 && critical.length === 0 ? [] : [`${risk} stop the maps and singletons`]),
   ].join('; ')
   if (missing.length > 0) return warning(message, 'Start the missing machines, or repair the network')
@@ -253,7 +256,7 @@ function checkLag({ stats, comparison, self }: Findings): CheckOutcome {
     .map(({ name, lagMs }) => `${name} (${lagMs.toFixed(0)} ms)`)
   const worst = Math.max(...all.map(({ lagMs }) => lagMs))
   if (late.length === 0) return ok(`lag is at most ${worst.toFixed(0)} ms`)
-  return warning(`high lag on ${list(late)}`, 'Give the process more CPU, or move long computations out of it')
+  return warning(`high lag on ${listNames(late)}`, 'Give the process more CPU, or move long computations out of it')
 }
 
 function checkHealth({ stats, comparison, self }: Findings): CheckOutcome {
@@ -261,7 +264,7 @@ function checkHealth({ stats, comparison, self }: Findings): CheckOutcome {
   const degraded = all.filter(({ health }) => health > 0).map(({ name, health }) => `${name} (${health})`)
   if (degraded.length === 0) return ok('all health scores are 0')
   return warning(
-    `degraded health score (missed acks) on ${list(degraded)}`,
+    `degraded health score (missed acks) on ${listNames(degraded)}`,
     'This usually recovers by itself; if it persists, check CPU and network on those members',
   )
 }
@@ -273,7 +276,7 @@ function checkClocks({ comparison, self }: Findings): CheckOutcome {
   const skewed = others.filter(isSkewed).map(({ name, skewMs }) => `${name} by ${(skewMs / 1000).toFixed(1)} s`)
   if (skewed.length > 0)
     return warning(
-      `clock skew on ${list(skewed)}`,
+      `clock skew on ${listNames(skewed)}`,
       'Synchronize the clocks with NTP: stores resolve conflicting writes by timestamp',
     )
   const maxSkewMs = Math.max(...others.map(({ skewMs }) => Math.abs(skewMs)))
@@ -296,14 +299,14 @@ function checkKeys({ comparison, stats, members, seeds, wanKeys = [] }: Findings
   }
   if (rings.size === 0) return unknown('not supported in the memberlist dialect')
   if (rings.size > 1) {
-    const groups = [...rings].map(([ring, holders]) => `${ring} on ${list(holders)}`)
+    const groups = [...rings].map(([ring, holders]) => `${ring} on ${listNames(holders)}`)
     return warning(`keyrings differ: ${groups.join('; ')}`, 'Complete the key rotation on every member')
   }
   const [ring] = [...rings.keys()] as [string]
   const spare = [...ring.split(' ').slice(1), ...wanKeys.slice(1).map((key) => `${key} (--wan)`)]
   if (spare.length > 0)
     return warning(
-      `a key rotation is unfinished: keys besides the primary key are accepted: ${list(spare)}`,
+      `a key rotation is unfinished: keys besides the primary key are accepted: ${listNames(spare)}`,
       'Unless an offline member still needs them, remove them with "hearsay keys remove FINGERPRINT"',
     )
   if (ring === 'none' && stats.certificateExpiresAt !== undefined) return unknown('none: TLS protects TCP, but not UDP')
@@ -315,10 +318,10 @@ function checkVersions({ comparison }: Findings): CheckOutcome {
   if (all.length === 0) return unknown('not supported in the memberlist dialect')
   const versions = [...new Set(all.map(({ version }) => version ?? 'unknown'))].toSorted()
   const unsupported = comparison?.survey.unsupported ?? []
-  const others = unsupported.length === 0 ? '' : `; Serf agents or older versions: ${list(unsupported)}`
+  const others = unsupported.length === 0 ? '' : `; Serf agents or older versions: ${listNames(unsupported)}`
   if (versions.length === 1) return ok(`${versions[0]} everywhere${others}`)
   return warning(
-    `${list(versions)} are in use${others}`,
+    `${listNames(versions)} are in use${others}`,
     'Complete the upgrade; the changelog says which versions can mix',
   )
 }
@@ -330,18 +333,18 @@ function checkNames({ histories, now }: Findings): CheckOutcome {
     ),
   )
   if (claims.length === 0) return ok('no name conflicts in the last ten minutes')
-  return failed(`also claimed by another address: ${list([...new Set(claims)])}`, 'Give each member a unique name')
+  return failed(`also claimed by another address: ${listNames([...new Set(claims)])}`, 'Give each member a unique name')
 }
 
 function checkSeeds({ seeds }: Findings): CheckOutcome {
   if (seeds.length === 0) return ok('none configured')
   const unresolved = seeds.filter(({ addresses }) => addresses === 0).map(({ seed }) => seed)
   if (unresolved.length > 0)
-    return warning(`cannot resolve ${list(unresolved)}`, 'Fix the name in DNS or in the "join" setting')
+    return warning(`cannot resolve ${listNames(unresolved)}`, 'Fix the name in DNS or in the "join" setting')
   const absent = seeds.filter(({ isMember }) => !isMember).map(({ seed }) => seed)
   if (absent.length === 0) return ok(`all ${seeds.length} seeds are members`)
   return warning(
-    `no member at ${list(absent)}`,
+    `no member at ${listNames(absent)}`,
     'If that seed runs, "hearsay status" says why the join failed; otherwise start it, or remove it from "join"',
   )
 }
@@ -353,14 +356,14 @@ function checkStores({ stores, reported, now, members }: Findings): CheckOutcome
   if (stores.length === 0) return ok('none open on this node')
   const single = stores.filter(({ size, peers }) => size > 0 && peers.length === 0).map(({ name }) => name)
   if (single.length > 0 && members.some(({ self, status }) => !self && isLive(status)))
-    return warning(`only this node has ${list(single)}`, 'Add it to the "stores" setting of several agents')
+    return warning(`only this node has ${listNames(single)}`, 'Add it to the "stores" setting of several agents')
   const old = stores.flatMap(({ name, divergent }) =>
     divergent
       .filter(({ since }) => now - since > OLD_DIFFERENCE_MS)
       .map((difference) => `${name} from ${difference.with} for ${formatDurationUnits(now - difference.since)}`),
   )
-  if (old.length === 0) return ok(`${list(stores.map(({ name }) => name))}: no lasting differences`)
-  return warning(`replicas differ: ${list(old)}`, 'Check the warnings in hearsay status for the cause')
+  if (old.length === 0) return ok(`${listNames(stores.map(({ name }) => name))}: no lasting differences`)
+  return warning(`replicas differ: ${listNames(old)}`, 'Check the warnings in hearsay status for the cause')
 }
 
 function checkTraffic({ reported }: Findings): CheckOutcome {
@@ -390,13 +393,6 @@ function isLive(status: Member['status']): boolean {
 
 function names(members: readonly Member[]): string[] {
   return members.map(({ name }) => name)
-}
-
-const MAX_LISTED = 5
-
-function list(items: readonly string[]): string {
-  const rest = items.length - MAX_LISTED
-  return rest > 0 ? `${items.slice(0, MAX_LISTED).join(', ')} and ${rest} more` : items.join(', ')
 }
 
 function ok(message: string): CheckOutcome {

@@ -1,13 +1,5 @@
 import type { Member, ReceivedQuery, UserEventDelivery } from 'hearsay'
-
-/** Serf's names for the node's member events. */
-export const MEMBER_EVENTS = {
-  join: 'member-join',
-  leave: 'member-leave',
-  fail: 'member-failed',
-  update: 'member-update',
-  reap: 'member-reap',
-} as const
+import type { MEMBER_EVENTS } from '../serf-events.ts'
 
 /** A membership change that applies to one or more members. */
 export interface MemberChange {

@@ -2,7 +2,8 @@ import type { HearsayNode, Member, ReceivedQuery, UserEventDelivery } from 'hear
 import { EventHandlerRunner, type HandlerContext } from './handler.ts'
 import type { HandlerSettings } from './handler-options.ts'
 import type { HandlerStats } from './handler-stats.ts'
-import { MEMBER_EVENTS, type HandlerEvent } from './handler-event.ts'
+import { MEMBER_EVENTS } from '../serf-events.ts'
+import type { HandlerEvent } from './handler-event.ts'
 
 type MemberEvent = keyof typeof MEMBER_EVENTS
 

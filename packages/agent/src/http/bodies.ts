@@ -2,6 +2,7 @@ import * as v from 'valibot'
 import type { CodecName, QueryOptions } from 'hearsay'
 import type { Delivery, OrderName, OverflowPolicy } from 'hearsay/unstable/admin'
 import { CHOICES, LIMITS } from 'hearsay/unstable/admin'
+import { isBase64 } from '../base64.ts'
 import { LOG_LEVELS, type LogLevel } from '../log/log-level.ts'
 
 /** The maximum number of addresses in a join request. */
@@ -55,11 +56,6 @@ export function payloadFields(maxLength: number): { payload: Optional<string>; p
 
 /** The application's codec, for which the agent converts a value to or from text. */
 export const codecField: Optional<CodecName> = v.optional(v.picklist(['bytes', 'text', 'json', 'structured']))
-
-/** Returns whether `text` is base64. Valibot's own check overflows the stack on megabytes of input. */
-function isBase64(text: string): boolean {
-  return text.length % 4 === 0 && /^[\da-z+/]*={0,2}$/i.test(text)
-}
 
 /** The error message for a body that fails {@link hasAtMostOnePayload}. */
 export const BOTH_PAYLOADS_MESSAGE = 'set either payload or payloadBase64, not both'

@@ -1,4 +1,5 @@
 import { errorMessage } from 'hearsay-common'
+import { isBase64 } from '../base64.ts'
 import { hasRuleFor } from '../consul/acl.ts'
 import { JsonFields } from '../consul/json-body.ts'
 import { ConsulError, type ConsulRequest, type ConsulResponse, type ConsulRoute } from '../consul/route.ts'
@@ -75,10 +76,6 @@ function readOperation(item: JsonFields): KvOperation[] {
   }
   const [verb = '', key = '', session = ''] = ['Verb', 'Key', 'Session'].map((name) => fields.string(name))
   return [{ verb, key, value, session, flags: uint64('Flags'), index: uint64('Index') }]
-}
-
-function isBase64(text: string): boolean {
-  return text.length % 4 === 0 && /^[A-Za-z\d+/]*={0,2}$/.test(text)
 }
 
 function parseError(reason: string): ConsulError {

@@ -1,20 +1,8 @@
 import type { CoalescedEvent, NodeEvent } from 'hearsay'
+import { FILTER_KINDS, MEMBER_EVENTS, parseTerm, selects } from '../serf-events.ts'
 
-/** Maps Serf's event names to the node's event types. */
-const TYPES = {
-  'member-join': 'join',
-  'member-leave': 'leave',
-  'member-failed': 'fail',
-  'member-update': 'update',
-  'member-reap': 'reap',
-  user: 'event',
-  query: 'query',
-} as const
-
-/** An event name in Serf's protocol. */
-export type SerfEventName = keyof typeof TYPES
-
-const NAMES = Object.keys(TYPES) as SerfEventName[]
+/** Serf's event names, by the node's event type. */
+const NAMES: Partial<Record<NodeEvent['type'], string>> = { ...MEMBER_EVENTS, event: 'user', query: 'query' }
 
 /** The events that a client has subscribed to. */
 export interface EventFilter {
@@ -22,15 +10,9 @@ export interface EventFilter {
   matches(event: CoalescedEvent): boolean
 }
 
-interface FilterTerm {
-  readonly type: NodeEvent['type']
-  /** Matches only user events or queries with this name. */
-  readonly name: string | undefined
-}
-
 /** Returns the Serf name of a node event type, or undefined if Serf has no such event. */
-export function serfEventName(type: NodeEvent['type']): SerfEventName | undefined {
-  return NAMES.find((name) => TYPES[name] === type)
+export function serfEventName(type: NodeEvent['type']): string | undefined {
+  return NAMES[type]
 }
 
 /**
@@ -38,21 +20,16 @@ export function serfEventName(type: NodeEvent['type']): SerfEventName | undefine
  * the filter is invalid.
  */
 export function eventFilter(text: string): EventFilter | undefined {
-  const parts = (text === '' ? '*' : text).split(',').map(parse)
-  if (parts.includes(undefined)) return undefined
-  const terms = parts.flatMap((part) => part ?? [])
+  const terms = (text || '*').split(',').map(parseTerm)
+  if (!terms.every(({ kind }) => FILTER_KINDS.includes(kind))) return undefined
+  const types = Object.keys(NAMES) as NodeEvent['type'][]
   return {
-    types: [...new Set(terms.map(({ type }) => type))],
-    matches: (event) =>
-      terms.some(({ type, name }) => event.type === type && (name ?? eventName(event)) === eventName(event)),
+    types: types.filter((type) => terms.some(({ kind }) => kind === '*' || kind === NAMES[type])),
+    matches(event) {
+      const kind = NAMES[event.type]
+      return kind !== undefined && selects(terms, kind, eventName(event))
+    },
   }
-}
-
-function parse(text: string): readonly FilterTerm[] | undefined {
-  if (text === '*') return NAMES.map((name) => ({ type: TYPES[name], name: undefined }))
-  const [, kind, named] = /^(user|query):(.*)$/su.exec(text) ?? []
-  const known = NAMES.find((name) => name === (kind ?? text))
-  return known && [{ type: TYPES[known], name: named || undefined }]
 }
 
 function eventName(event: CoalescedEvent): string | undefined {

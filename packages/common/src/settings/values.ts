@@ -1,5 +1,5 @@
 import { parseBoolean, parseDuration, splitList, unquote } from '../parse.ts'
-import { didYouMean } from '../text.ts'
+import { didYouMean } from '../nearest.ts'
 import type { Setting } from './settings.ts'
 
 /**

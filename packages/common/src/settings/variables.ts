@@ -1,5 +1,5 @@
 import { splitList } from '../parse.ts'
-import { nearest } from '../text.ts'
+import { nearest } from '../nearest.ts'
 import type { Setting } from './settings.ts'
 import { parseValue, type SourcedValue } from './values.ts'
 

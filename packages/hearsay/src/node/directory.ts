@@ -1,4 +1,4 @@
-import { isVisitor, type NodeWarning, randomInt, sameBytes } from 'hearsay-common'
+import { isVisitor, listNames, type NodeWarning, randomInt, sameBytes } from 'hearsay-common'
 import type { PeerId } from '../core/env.ts'
 import type {
   MemberGoneEvent,
@@ -247,9 +247,10 @@ export class MemberDirectory {
   findings(): Finding[] {
     return this.#groups.flatMap((group) => {
       if (group.mismatches.size === 0) return []
-      const names = this.#names((other) => other === group)
-      const members =
-        names.length > 3 ? `${names.slice(0, 3).join(', ')} and ${names.length - 3} more` : names.join(', ')
+      const members = listNames(
+        this.#names((other) => other === group),
+        3,
+      )
       return { code: 'ERR_PROTOCOL_MISMATCH', message: describeMismatches(members, group), advice: MISMATCH_ADVICE }
     })
   }

@@ -1,4 +1,4 @@
-import { escapeForTerminal } from 'hearsay-common'
+import { listNames } from 'hearsay-common'
 import type { ReadyCheck } from 'hearsay-common/io'
 import type { Finding } from '../transport/ports.ts'
 import type { Context } from './context.ts'
@@ -43,7 +43,7 @@ export function replicaCheck(context: Pick<Context, 'joined'>, replica: Syncing)
 /** Returns diagnostic findings for a replica whose sync is blocked by suspected or failed members. */
 export function missingFindings({ subject, missing }: Pick<Syncing, 'subject' | 'missing'>): Finding[] {
   if (missing.length === 0) return []
-  const names = escapeForTerminal(missing.slice(0, 10).join(', '))
+  const names = listNames(missing, 10)
   return [
     {
       code: 'ERR_NOT_CAUGHT_UP',

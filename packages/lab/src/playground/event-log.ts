@@ -13,8 +13,3 @@ export class EventLog {
     this.entries.push({ id: this.entries.length, atMs: this.#now(), tone, text })
   }
 }
-
-/** Formats a duration for the log. */
-export function formatMs(ms: number): string {
-  return ms < 1000 ? `${Math.round(ms)} ms` : `${(ms / 1000).toFixed(1)} s`
-}

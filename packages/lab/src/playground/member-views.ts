@@ -1,10 +1,9 @@
 import type { PartitionView, Storm } from 'hearsay'
-import { log10 } from 'hearsay-common'
+import { formatMs, log10 } from 'hearsay-common'
 import type { MembershipEvent } from 'hearsay/core'
 import type { QuarantinedMember } from 'hearsay/unstable'
 import { nodeIndex, nodeName } from '../layers/membership.ts'
 import { emptyCurve, TimeSeries, upTo } from './curves.ts'
-import { formatMs } from './event-log.ts'
 import { type Counter, type Curve, OPINIONS } from './frame.ts'
 import type { Scene } from './scene.ts'
 

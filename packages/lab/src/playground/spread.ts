@@ -1,6 +1,6 @@
-import { plural } from 'hearsay-common'
+import { formatMs, plural } from 'hearsay-common'
 import { nodeName } from '../layers/membership.ts'
-import { type EventLog, formatMs } from './event-log.ts'
+import type { EventLog } from './event-log.ts'
 import type { Arrivals, Counter } from './frame.ts'
 
 /** The arrival of a message at a node. `parent` and `hop` are -1 if unknown. */

@@ -1,4 +1,5 @@
 import cliProgress, { type Options, type Params, type SingleBar } from 'cli-progress'
+import { formatDurationUnits } from 'hearsay-common'
 
 /** No time estimate is shown until this fraction of the work is done. */
 const MIN_FRACTION_FOR_ESTIMATE = 0.02
@@ -41,7 +42,7 @@ export class ProgressBar implements Disposable {
     if (fraction === undefined) return label
     const clamped = Math.min(1, Math.max(0, fraction))
     const percent = `${Math.floor(100 * clamped)} %`.padStart(5)
-    const estimate = secondsLeft === undefined ? '' : `  ${formatSeconds(secondsLeft)} left`
+    const estimate = secondsLeft === undefined ? '' : `  ${formatDurationUnits(1000 * Math.ceil(secondsLeft))} left`
     return `${label} ${cliProgress.Format.BarFormat(clamped, options)} ${percent}${estimate}`
   }
 }
@@ -49,9 +50,4 @@ export class ProgressBar implements Disposable {
 /** Extrapolates the time remaining in seconds, or returns `undefined` if it is too early to estimate. */
 export function estimateSecondsLeft(fraction: number, elapsedSeconds: number): number | undefined {
   return fraction < MIN_FRACTION_FOR_ESTIMATE ? undefined : Math.max(0, (elapsedSeconds * (1 - fraction)) / fraction)
-}
-
-function formatSeconds(seconds: number): string {
-  const whole = Math.ceil(seconds)
-  return whole < 60 ? `${whole} s` : `${Math.floor(whole / 60)} min ${whole % 60} s`
 }

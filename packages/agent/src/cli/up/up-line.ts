@@ -1,4 +1,5 @@
 import type { MemberStatus } from 'hearsay'
+import { formatMs } from 'hearsay-common'
 import type { ProcessState } from './local-agent.ts'
 
 /** A member in a `state` line. */
@@ -77,11 +78,11 @@ export function describeLine(line: UpLine): string {
     case 'agent-resumed':
       return `${line.name} is ${line.type.slice('agent-'.length)}`
     case 'all-alive':
-      return `all ${line.members} agents see each other as alive after ${seconds(line.afterMs)}`
+      return `all ${line.members} agents see each other as alive after ${formatMs(line.afterMs)}`
     case 'member-event':
       return `${line.by} reports ${line.event} for ${line.member}`
     case 'failed-everywhere':
-      return `${line.name} is marked failed by all survivors (${line.by.join(', ')}) after ${seconds(line.afterMs)}`
+      return `${line.name} is marked failed by all survivors (${line.by.join(', ')}) after ${formatMs(line.afterMs)}`
     case 'event-sent':
       return `${line.by} sent event ${line.id}`
     case 'event-arrived':
@@ -93,10 +94,6 @@ export function describeLine(line: UpLine): string {
     case 'problem':
       return line.message
     case 'ended':
-      return `stopped all agents after ${seconds(line.afterMs)}`
+      return `stopped all agents after ${formatMs(line.afterMs)}`
   }
-}
-
-function seconds(ms: number): string {
-  return `${(ms / 1000).toFixed(1)} s`
 }

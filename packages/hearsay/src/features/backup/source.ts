@@ -1,4 +1,4 @@
-import { badOption, choices, escapeForTerminal, HearsayError, type Rules } from 'hearsay-common'
+import { badOption, choices, escapeForTerminal, HearsayError, listNames, type Rules } from 'hearsay-common'
 import { readFileChunks } from 'hearsay-common/io'
 import type { BackupReader, RestoreOptions } from './api.ts'
 import { BackupDecoder, type BackupHeader, type BackupRecord } from './format.ts'
@@ -127,8 +127,7 @@ function describeMissing(selection: string | ReadonlySet<string>, missing: reado
   const quote = (key: string): string => `"${escapeForTerminal(key)}"`
   if (selection === '') return 'has only deletions'
   if (typeof selection === 'string') return `has no key that starts with ${quote(selection)}`
-  const list = missing.slice(0, MAX_LISTED_KEYS).map(quote).join(', ') || 'an empty list of keys'
-  return `has no value for ${list}${missing.length > MAX_LISTED_KEYS ? ' and others' : ''}`
+  return `has no value for ${listNames(missing.map(quote), MAX_LISTED_KEYS) || 'an empty list of keys'}`
 }
 
 async function* chunksOf(read: BackupReader): AsyncGenerator<Uint8Array, undefined> {

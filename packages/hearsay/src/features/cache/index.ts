@@ -1,4 +1,4 @@
-import { checkOptions, positiveNumbers } from 'hearsay-common'
+import { checkOptions, listNames, positiveNumbers } from 'hearsay-common'
 import type { RuntimeEvent } from '../../core/event.ts'
 import { instanceIn } from '../../node/metadata.ts'
 import type { Plugin } from '../../node/plugin.ts'
@@ -118,11 +118,11 @@ export function cache(options: CachePluginOptions = {}): Plugin<CacheApi, never,
         if (caches.size === 0) return []
         if (layer.failed.length === 0) {
           if (layer.lost.length === 0) return []
-          const message = `the caches reload entries after maxStaleMs, because this node has lost contact with these members before it was confirmed, and may be in a partition: ${layer.lost.slice(0, 5).join(', ')}`
+          const message = `the caches reload entries after maxStaleMs, because this node has lost contact with these members before it was confirmed, and may be in a partition: ${listNames(layer.lost)}`
           const advice = 'repair the network if it is partitioned; otherwise this ends after failedTimeoutMs'
           return [{ code: 'ERR_CACHE_UNCONFIRMED', message, advice }]
         }
-        const message = `the caches reload entries after maxStaleMs, because these members went silent, and may have been partitioned: ${layer.failed.slice(0, 5).join(', ')}`
+        const message = `the caches reload entries after maxStaleMs, because these members went silent, and may have been partitioned: ${listNames(layer.failed)}`
         const advice = 'repair the network, remove the members with node.remove(), or wait for failedTimeoutMs'
         return [{ code: 'ERR_CACHE_UNCONFIRMED', message, advice }]
       })

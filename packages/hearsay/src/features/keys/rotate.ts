@@ -1,4 +1,4 @@
-import { HearsayError } from 'hearsay-common'
+import { HearsayError, listNames } from 'hearsay-common'
 import type { PluginContext } from '../../node/plugin.ts'
 import { fingerprint, parseKey } from '../../transport/keyring.ts'
 import { authorize, DEFAULT_KEEP_MS } from './authorization.ts'
@@ -75,7 +75,7 @@ function assertMajority({ node }: PluginContext, offline: readonly OfflineMember
     .toSorted()
   if (live > failed.length) return
   const problem = `only ${live} of ${live + failed.length} members are live, and a rotation needs a majority`
-  const names = failed.slice(0, 10).join(', ') + (failed.length > 10 ? ', …' : '')
+  const names = listNames(failed, 10)
   throw new HearsayError('ERR_UNAVAILABLE', `${problem}: wait for the failed members (${names}), or remove them`)
 }
 

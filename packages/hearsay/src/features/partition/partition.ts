@@ -1,3 +1,4 @@
+import { listNames } from 'hearsay-common'
 import type { PeerId } from '../../core/env.ts'
 import type { Drain } from '../../node/leave.ts'
 import type { PluginContext, ProtocolPeers } from '../../node/plugin.ts'
@@ -307,10 +308,6 @@ function describeSilent(voters: readonly Identity[]): Finding {
     message: `voters from before this node's restart do not answer, and may still have a majority: ${names}`,
     advice: `start them or repair the network; if they have stopped for good, ${FORGET_MISSING}`,
   }
-}
-
-function listNames(names: readonly string[]): string {
-  return `${names.slice(0, 5).join(', ')}${names.length > 5 ? ' and others' : ''}`
 }
 
 function describeMinority({ members, missing }: PartitionView): Finding {

@@ -1,4 +1,4 @@
-import { escapeForTerminal } from 'hearsay-common'
+import { escapeForTerminal, listNames } from 'hearsay-common'
 import type { Finding } from '../../transport/ports.ts'
 import type { QuorumVoter } from './api.ts'
 import type { QuorumLayer } from './protocol/quorum-layer.ts'
@@ -80,8 +80,4 @@ export const NOT_LISTED: Problem = {
   code: 'ERR_NO_QUORUM',
   message: 'this node has no quorum, because it has lost a member, and its join name no longer lists its own side',
   advice: `repair DNS, and let the name list the containers that are not ready too; if the others are dead, ${TAKE_OVER}`,
-}
-
-function listNames(names: readonly string[]): string {
-  return escapeForTerminal(names.slice(0, 5).join(', '))
 }

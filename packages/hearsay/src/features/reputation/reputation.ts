@@ -1,4 +1,4 @@
-import { badOption, checkOptions, checkString, checkText, HearsayError, TIMEOUT } from 'hearsay-common'
+import { badOption, checkOptions, checkString, checkText, HearsayError, listNames, TIMEOUT } from 'hearsay-common'
 import type { PluginContext } from '../../node/plugin.ts'
 import { type SnapshotRecords, snapshotRecords } from '../../plugin-api/snapshot-records.ts'
 import type { Finding } from '../../transport/ports.ts'
@@ -225,11 +225,19 @@ export class Reputation {
     const unrevoked = new Map([...active].filter(([name]) => trust?.isRevoked(trust.publicKeyOf(name) ?? '') !== true))
     if (unrevoked.size > 0) {
       const advice = 'run "hearsay why NAME" for the evidence, and repair or revoke the member'
-      findings.push({ code: 'ERR_MEMBER_QUARANTINED', message: `this node has quarantined ${some(unrevoked)}`, advice })
+      findings.push({
+        code: 'ERR_MEMBER_QUARANTINED',
+        message: `this node has quarantined ${listNames([...unrevoked.keys()])}`,
+        advice,
+      })
     }
     if (notices.size > 0) {
       const advice = 'run "hearsay why" with the name of this node on those members: either side may be at fault'
-      findings.push({ code: 'ERR_MEMBER_QUARANTINED', message: `this node is quarantined by ${some(notices)}`, advice })
+      findings.push({
+        code: 'ERR_MEMBER_QUARANTINED',
+        message: `this node is quarantined by ${listNames([...notices.keys()])}`,
+        advice,
+      })
     }
     if (last !== undefined && this.#context.host.now() - last.at < LIMIT_FINDING_MS) {
       const message = `${last.name} is not quarantined, because scores may quarantine only ${limit} member(s) here`
@@ -238,8 +246,4 @@ export class Reputation {
     }
     return findings
   }
-}
-
-function some(members: ReadonlyMap<string, unknown>): string {
-  return [...members.keys()].slice(0, 5).join(', ') + (members.size > 5 ? ` and ${members.size - 5} more` : '')
 }

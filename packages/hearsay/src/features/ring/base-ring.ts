@@ -1,4 +1,4 @@
-import { escapeForTerminal } from 'hearsay-common'
+import { listNames } from 'hearsay-common'
 import { type ReadyCheck, Waiters, type WaitOptions } from 'hearsay-common/io'
 import { DEFAULT_LEAVE_TIMEOUT_MS, type LeaveOptions, type UnconfirmedState } from '../../node/leave.ts'
 import { type Context, nameOf } from '../../plugin-api/context.ts'
@@ -256,9 +256,4 @@ export abstract class BaseRing<
     const { ownership, hasQuorum } = this.context
     return !hasQuorum() || (ownership.term === 0 && ownership.self.weight > 0)
   }
-}
-
-/** Lists the first few names of members or keys, for a message. */
-export function listNames(names: readonly string[]): string {
-  return escapeForTerminal(names.slice(0, 5).join(', '))
 }

@@ -9,7 +9,7 @@ import { ringRegistry } from './registry.ts'
 import { METHODS, REPLIES, reply } from './wire.ts'
 
 export type * from './api.ts'
-export { BaseRing, listNames } from './base-ring.ts'
+export { BaseRing } from './base-ring.ts'
 export { DEFAULT_TIMEOUT_MS, emptyRing, NOT_JOINED, REQUESTS } from './client.ts'
 export type { BaseContext } from './context.ts'
 export { describeRings, type RingDescription } from './describe.ts'

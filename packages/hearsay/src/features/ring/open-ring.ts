@@ -7,6 +7,7 @@ import {
   errorMessage,
   HearsayError,
   integers,
+  listNames,
   printBriefly,
   WAIT_RULES,
 } from 'hearsay-common'
@@ -20,7 +21,7 @@ import type { Finding } from '../../transport/ports.ts'
 import type { RequestOptions } from '../rpc/index.ts'
 import type { KeyHold, Ring, RingEvents, RingMember, RingRequestOptions, RingStats } from './api.ts'
 import { Balancer } from './balancer.ts'
-import { BaseRing, listNames } from './base-ring.ts'
+import { BaseRing } from './base-ring.ts'
 import { currentChain, withChain } from './call-chain.ts'
 import { DEFAULT_TIMEOUT_MS, emptyRing, RingClient } from './client.ts'
 import type { RingContext } from './context.ts'

@@ -1,7 +1,7 @@
-import { HearsayError } from 'hearsay-common'
+import { HearsayError, listNames } from 'hearsay-common'
 import type { Finding } from '../../transport/ports.ts'
 import { TAKE_OVER } from '../quorum/index.ts'
-import { type BaseContext, listNames } from '../ring/index.ts'
+import type { BaseContext } from '../ring/index.ts'
 import type { MapDirectory } from './map-directory.ts'
 import type { Replication } from './protocol/replication.ts'
 

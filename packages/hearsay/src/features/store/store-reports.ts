@@ -1,4 +1,4 @@
-import { escapeForTerminal, formatDurationUnits, type NodeWarning, plural } from 'hearsay-common'
+import { escapeForTerminal, formatDurationUnits, listNames, type NodeWarning, plural } from 'hearsay-common'
 import type { UnconfirmedState } from '../../node/leave.ts'
 import { type Context, nameOf } from '../../plugin-api/context.ts'
 import { subjectOf } from '../../plugin-api/handle.ts'
@@ -41,8 +41,7 @@ export function adoptedWarning(store: string, count: number): NodeWarning {
 /** Builds the warning for keys that were just moved to the quarantine. */
 export function quarantineWarning(store: string, { keys }: StoreQuarantinedEvent): NodeWarning {
   const { code, advice } = quarantineFinding(store, keys.length)
-  const named = keys.slice(0, MAX_LISTED_KEYS).map(escapeForTerminal).join(', ')
-  const list = keys.length > MAX_LISTED_KEYS ? `${named} and others` : named
+  const list = listNames(keys, MAX_LISTED_KEYS)
   const problem = `this replica or a restored backup is older than deletions are remembered, so keys that may have been deleted were set aside: ${list}`
   return { code, message: `store "${store}": ${problem}. ${advice}`, subject: subjectOf('store', store) }
 }

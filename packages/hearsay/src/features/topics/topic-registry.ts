@@ -1,4 +1,4 @@
-import { copyPayload, HearsayError } from 'hearsay-common'
+import { copyPayload, HearsayError, listNames } from 'hearsay-common'
 import { type ReadyCheck, Waiters } from 'hearsay-common/io'
 import type { PeerId } from '../../core/env.ts'
 import type { Host } from '../../host/host.ts'
@@ -247,9 +247,9 @@ export class TopicRegistry implements TopicHost {
       },
       describeWait: () => {
         if (!this.#state.isReady) return 'it is waiting for the node to join a cluster'
-        const names = unanswered?.().map((peer) => peers.nameOf(peer))
+        const names = unanswered?.().map((peer) => peers.nameOf(peer) ?? 'an unknown member')
         if (names === undefined) return `it is waiting for ${minPeers} other members`
-        return `it is waiting for a response from ${names.slice(0, MAX_NAMED).join(', ')}`
+        return `it is waiting for a response from ${listNames(names, MAX_NAMED)}`
       },
     }
   }
@@ -356,10 +356,8 @@ export class TopicRegistry implements TopicHost {
     if (this.#state.isolation !== undefined || this.#membersBehind().size > 0) await this.#state.checkExits()
     const { isolation } = this.#state
     const problems = new Map<string, string>()
-    for (const [topic, names] of this.#membersBehind()) {
-      const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : ''
-      problems.set(topic, `${names.slice(0, MAX_NAMED).join(', ')}${more} did not confirm them, and will get a gap`)
-    }
+    for (const [topic, names] of this.#membersBehind())
+      problems.set(topic, `${listNames(names, MAX_NAMED)} did not confirm them, and will get a gap`)
     if (isolation !== undefined) for (const topic of publisher.stranded) problems.set(topic, isolation)
     for (const [name, problem] of problems) {
       const message = `the last ${name === '' ? 'broadcasts' : `messages on topic "${name}"`} may be lost: ${problem}`

@@ -1,13 +1,12 @@
 import { stripVTControlCharacters } from 'node:util'
 import pc from 'picocolors'
 import { type Output, terminalSize, wrapText } from 'hearsay-agent/internal'
-import { plural } from 'hearsay-common'
+import { formatMs, plural } from 'hearsay-common'
 import type { Fault } from 'hearsay/unstable'
 import type { ScenarioAction } from '../../experiments/scenario/action.ts'
 import type { QuorumEvent, ScenarioMemberEvent, ScenarioOutcome } from '../../experiments/scenario/scenario-run.ts'
 import type { Scenario } from '../../experiments/scenario/scenario.ts'
 import { namesOf } from '../../playground/describe-action.ts'
-import { formatMs } from '../../playground/event-log.ts'
 import type { LogEntry } from '../../playground/frame.ts'
 
 /** Something that happened in a run. */
