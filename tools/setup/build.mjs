@@ -78,7 +78,7 @@ const COMMAND_CHUNKS = Object.entries({
 }).map(([name, test], i) => ({ name, test, priority: 2 - i }))
 
 /** The small, pure modules that every entry point of a library loads. They become one file for the same reason. */
-const LIBRARY_CHUNKS = [{ name: 'base', test: /common.src.(?!node)|hearsay.src.core./ }]
+const LIBRARY_CHUNKS = [{ name: 'base', test: /common.src.(?!node|settings)|hearsay.src.core./ }]
 
 const TARGETS = {
   /** The four packages, as they are published. */
