@@ -92,12 +92,15 @@ function nodeLicense() {
   if (process.platform !== 'linux' || !(process.arch in DEBIAN_ARCHITECTURES))
     throw new Error('the packages can be built only on Linux, on x64 or arm64')
   const prefix = dirname(dirname(realpathSync(process.execPath)))
-  const license = ['LICENSE', 'share/doc/nodejs/LICENSE'].map((path) => join(prefix, path)).find(existsSync)
+  const installed = ['LICENSE', 'share/doc/nodejs/LICENSE'].map((path) => join(prefix, path)).find(existsSync)
+  const license = installed ?? process.env['NODE_LICENSE']
   const isShared = Object.entries(process.config.variables).some(
     ([name, value]) => name.startsWith('node_shared') && value === true,
   )
   if (license !== undefined && !isShared) return license
-  throw new Error(`${process.execPath} needs shared libraries or has no license file; use a build from nodejs.org`)
+  throw new Error(
+    `${process.execPath} needs shared libraries or has no license file; use a build from nodejs.org, or set NODE_LICENSE to that file`,
+  )
 }
 
 /** Returns the folders of the agent and of every installed package that it can load, its optional peers included. */

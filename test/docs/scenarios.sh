@@ -15,16 +15,16 @@ alertmanager() {
   serve 'Listening' prometheus-alertmanager "--config.file=$PWD/alertmanager.yml" "--storage.path=$PWD/data" "$@"
 }
 
-# The check `first-use` runs this in a project that has hearsay and a key.
-readme_example() {
+test_readme() {
   fragment README.md optionsFromEnv > app.mjs
   fragment README.md HEARSAY_JOIN > start.sh
-  for i in 1 2 3; do
-    (on "10.0.0.$i" unshare --uts sh -c "echo web-$i > /proc/sys/kernel/hostname; . ./start.sh; true") > "/run/log/web-$i" 2>&1 &
-  done
-  for i in 1 2 3; do for j in 1 2 3; do await "web-$j: hello" cat "/run/log/web-$i"; done; done
-  kill -9 "$(< "/proc/$!/task/$!/children" tr -d ' ')"
-  for i in 1 2; do await 'web-3 failed' cat "/run/log/web-$i"; done
+  ln -s "$PROJECT/packages/hearsay" "$PROJECT"/node_modules/{express,express-session} node_modules
+  source start.sh >> /run/log/servers 2>&1
+  for port in 8081 8082; do await 200 curl -s -o /dev/null -w '%{http_code}' "127.0.0.1:$port"; done
+  local id
+  id=$(curl -fs -c cookies 127.0.0.1:8082)
+  kill -9 $!
+  test "$(curl -fs -b cookies 127.0.0.1:8081)" = "$id"
 }
 
 test_migrate_from_redis() {

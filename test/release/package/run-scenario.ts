@@ -40,9 +40,24 @@ export async function runScenario(
   try {
     report.progress('creating a Debian root')
     // With mounts of its own, it cannot leave the real /dev mounted in the folder that is removed below.
-    await run('unshare', '--mount', mmdebstrap, '--variant=apt', '--include=systemd-sysv,curl', 'bookworm', root)
+    await run(
+      'unshare',
+      '--mount',
+      mmdebstrap,
+      '--variant=apt',
+      '--include=systemd-sysv,curl,libatomic1',
+      'bookworm',
+      root,
+    )
     report.progress('building the packages')
-    await run(process.execPath, inProject('tools/package.mjs'), join(root, 'packages'))
+    // Some installations of Node.js lack their license file. These packages are never published, so any text will do.
+    await run(
+      'env',
+      `NODE_LICENSE=${inProject('LICENSE')}`,
+      process.execPath,
+      inProject('tools/package.mjs'),
+      join(root, 'packages'),
+    )
     await run('env', '-C', join(root, 'packages'), 'sh', '-c', REPACK)
     report.progress('running the hosts')
     const command = ['bash', script, root, ...programs]

@@ -1,11 +1,9 @@
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { rows } from '../../docs/source-map.ts'
 import { CLONE, ENV, type Run, shellIn, TIMEOUT_MS } from '../../release/consumer/reader.ts'
 import { Terminal } from '../../release/consumer/terminal.ts'
-import { networkNamespacePrefix } from '../../support/network-namespace.ts'
-import { runOnPrivateMachine } from '../../support/private-machine.ts'
 import type { Check, CheckSize, Report } from '../check.ts'
 
 const LIVE_CLUSTER = ['npx hearsay-lab playground', 'all 5 agents see each other as alive']
@@ -17,20 +15,17 @@ const SERVERS: Readonly<Record<string, readonly string[]>> = {
   'npx hearsay-lab playground': ['http://'],
 }
 
-/** Follows the README of the last commit. Regression: readme-commands-fail-in-a-clone. */
+/** Follows the README of the last commit. The check `git-install` runs its example. Regression: readme-commands-fail-in-a-clone. */
 export const check: Check = {
   name: 'first-use',
-  title:
-    'the commands of the README work in a fresh clone, and its example works in a project that installs from there',
+  title: 'the commands of the README work in a fresh clone',
   smallTimeoutMs: 900_000,
   async run(size, report, signal) {
-    if (networkNamespacePrefix().length === 0) return report.skip('cannot create network namespaces')
     const home = mkdtempSync(join(tmpdir(), 'hearsay-first-use-'))
     const shell = (folder: string): Run => shellIn(join(home, folder), report, signal)
     try {
       await shell('.')(CLONE)
       await useClone(join(home, 'hearsay'), size, report, shell('hearsay'))
-      await useProject(home, report, shell('my app'))
     } finally {
       rmSync(home, { recursive: true, force: true })
     }
@@ -39,7 +34,8 @@ export const check: Check = {
 
 async function useClone(clone: string, size: CheckSize, report: Report, run: Run): Promise<void> {
   const readme = readFileSync(join(clone, 'README.md'), 'utf8')
-  const commands = readme.match(/(?<=^|`)(?:npx|npm(?! install`))(?: [^\s`#]+)+/gm) ?? ([] as string[])
+  const found = readme.match(/(?<=^|`)(?:npx|npm(?! install))(?: [^\s`#]+)+/gm) ?? ([] as string[])
+  const commands = found.toSorted((a, b) => Number(b in SERVERS) - Number(a in SERVERS))
   for (const command of [...Object.keys(SERVERS), 'npm test'])
     report.expect(commands.includes(command), `the README lacks "${command}"`)
 
@@ -70,21 +66,4 @@ async function serve(command: string, clone: string, report: Report): Promise<vo
   } finally {
     terminal.signal('SIGKILL')
   }
-}
-
-/** Installs hearsay into an empty project, which must then do without the clone. */
-async function useProject(home: string, report: Report, run: Run): Promise<void> {
-  const readme = readFileSync(join(home, 'hearsay/README.md'), 'utf8')
-  const cwd = join(home, 'my app')
-  mkdirSync(cwd)
-  await run('npm init --yes')
-  await run(`npm install 'git+file://${home}/hearsay'`)
-  await run(/`([^`]*openssl rand[^`]*)`/.exec(readme)?.[1] ?? 'false')
-  renameSync(join(home, 'hearsay'), join(home, 'moved'))
-
-  const script =
-    'source "$PROJECT/test/docs/machine.sh"; source "$PROJECT/test/docs/scenarios.sh"; readme_example; finish'
-  const options = { cwd, env: { ...ENV, PROJECT: join(home, 'moved') } }
-  const { stdout, stderr } = await runOnPrivateMachine({ folders: ['/run'] }, ['bash', '-c', script], options)
-  report.expect(stdout.endsWith('finished\n'), `the example has failed: ${stderr}`)
 }
