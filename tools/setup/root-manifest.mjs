@@ -39,7 +39,7 @@ export function derivedFields(root) {
   const targets = all.flatMap(({ exports, prefix, folder }) =>
     Object.entries(exports)
       .filter(([subpath]) => subpath !== './package.json')
-      .map(([subpath, target]) => [posix.join('/', prefix, subpath).replace(/^\/$/, ''), move(target, folder)]),
+      .map(([subpath, target]) => [`./${posix.join(prefix, subpath)}`.replace(/\/\.$/, ''), move(target, folder)]),
   )
   // For the module resolution "node10", which ignores `exports`.
   const declarations = all.flatMap(({ types, typesVersions, prefix, folder }) =>
@@ -56,7 +56,7 @@ export function derivedFields(root) {
     main: move(library.main ?? '', library.folder),
     types: move(library.types ?? '', library.folder),
     exports: {
-      ...Object.fromEntries(targets.map(([subpath, target]) => [`.${subpath}`, target])),
+      ...Object.fromEntries(targets),
       './package.json': './package.json',
     },
     typesVersions: { '*': Object.fromEntries(declarations) },

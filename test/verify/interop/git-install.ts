@@ -18,7 +18,7 @@ const OTHERS = 'express@5.3.0 express-session@1.19.0 @types/node@26.6.11'
 const INSTALL: Readonly<Record<string, (url: string) => string>> = {
   npm: (url) => `npm install --prefer-offline '${url}' ${OTHERS}`,
   pnpm: (url) =>
-    `npx --yes ${PNPM} add --prefer-offline '${url}' --allow-build='hearsay@${url},koffi,lmdb,msgpackr-extract' ${OTHERS}`,
+    `npx --yes ${PNPM} add --prefer-offline '${url}' --allow-build='hearsay@${url}' --allow-build=koffi,lmdb,msgpackr-extract ${OTHERS}`,
 }
 
 /** Loads every entry point both ways. Only an adapter whose peer is not installed may fail, and must say so. */
