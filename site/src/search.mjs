@@ -14,11 +14,13 @@ export const miniSearch = {
     combineWith: 'AND',
     // A short word is one typo away from many others, as "node" is from "mode".
     fuzzy: (term) => (term.length > 5 ? 1 : false),
-    // Guides come first, and the top of a page before its sections. The API reference wins for a name from code.
+    // The pages about a feature come first, and the top of a page before its sections. The API reference wins for a name from code.
     boostDocument(id, term, { titles }) {
-      const weights = { guides: 4, 'how-to': 3, concepts: 3, start: 2, compare: 2 }
-      const [, folder] = /([^/]*)\/[^/]*$/.exec(id)
-      if (folder !== 'api') return (weights[folder] ?? 1) * (titles.length === 0 ? 2 : 1)
+      const isBackground =
+        /\/(?:reference|internals|source|studies|examples|deploy)\/|\/(?:overview|contents|changelog|contributing|alternatives|glossary|limits|performance|lab)\./.test(
+          id,
+        )
+      if (!id.includes('/api/')) return (isBackground ? 1 : 4) * (titles.length === 0 ? 2 : 1)
       return (term.startsWith('#name:') ? 10 : 1) * (id.includes('/hearsay.html') ? 1.5 : 1)
     },
   },
