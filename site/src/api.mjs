@@ -45,7 +45,8 @@ export async function writeApi() {
   const entries = entryPoints()
   const pages = [...entries, NODE_PAGE]
   const app = await Application.bootstrapWithPlugins({
-    plugin: [import.meta.resolve('typedoc-plugin-markdown')],
+    plugin: ['typedoc-plugin-markdown', 'typedoc-plugin-missing-exports'].map((name) => import.meta.resolve(name)),
+    placeInternalsInOwningModule: true,
     entryPoints: [...entries.map(({ name }) => declarationsOf(name)), at('site/src/node.d.ts')],
     tsconfig: at('site/tsconfig.api.json'),
     name: 'API reference',

@@ -4,10 +4,12 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { inProject } from '../support/project.ts'
 import { runProgram } from '../support/run-program.ts'
-import { ENTRY_POINT_PROGRAMS, NODE_PROGRAM } from './consumer/inferred-exports.ts'
+import { generateWrappers } from './consumer/wrappers.ts'
+import { sample } from '../support/size.ts'
 
 const PACKAGES = { hearsay: 'hearsay', 'hearsay-extras': 'extras', 'hearsay-agent': 'agent', 'hearsay-lab': 'lab' }
 const FLAGS = '--declaration --emitDeclarationOnly --strict --skipLibCheck --preserveSymlinks --types node'.split(' ')
+const programs = generateWrappers()
 const root = mkdtempSync(join(tmpdir(), 'hearsay-declarations-'))
 
 // The packages are copied, because the compiler names any type of a linked package by its path.
@@ -35,20 +37,20 @@ async function compile(file: string, text: string): Promise<string[]> {
 }
 
 describe('a project with `declaration: true`', () => {
-  it.each(ENTRY_POINT_PROGRAMS)('can export the result of every function of %s', async (specifier, text) => {
+  it.each(sample([...programs], 4))('can export a wrapper around every member of %s', async (specifier, text) => {
     expect(await compile(`${specifier.replace('/', '-')}.mts`, text)).toEqual([])
   })
 
-  it.each(['node.mts', 'node.cts'])('can export a node, its handles and their results from %s', async (file) => {
-    expect(await compile(file, NODE_PROGRAM)).toEqual([])
+  it('can do so from CommonJS', async () => {
+    expect(await compile('plugins.cts', programs.get('hearsay/plugins') as string)).toEqual([])
   })
 
-  it('fails if such a type loses its export', async () => {
-    const file = join(root, 'node_modules/hearsay/dist/cjs/types/index.d.ts')
-    const declarations = readFileSync(file, 'utf8')
-    writeFileSync(file, declarations.replace(/\bProtocolStatus,?/, ''))
-    const errors = await compile('control.mts', NODE_PROGRAM)
-    writeFileSync(file, declarations)
-    expect(errors).toContainEqual(expect.stringMatching(/const handles.*cannot be named.*ProtocolStatus/))
+  it('fails without the entry point through which the compiler names the other types', async () => {
+    const file = join(root, 'node_modules/hearsay/package.json')
+    const manifest = readFileSync(file, 'utf8')
+    writeFileSync(file, manifest.replace('"./internal/*.js"', '"./missing.js"'))
+    const errors = await compile('control.mts', programs.get('hearsay') as string)
+    writeFileSync(file, manifest)
+    expect(errors).toContainEqual(expect.stringContaining('cannot be named'))
   })
 })

@@ -2,7 +2,7 @@ import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, sta
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { pack, Project } from '../../release/consumer/npm-project.ts'
-import { ENTRY_POINT_PROGRAMS, NODE_PROGRAM } from '../../release/consumer/inferred-exports.ts'
+import { generateWrappers } from '../../release/consumer/wrappers.ts'
 import { inProject } from '../../support/project.ts'
 import type { Check, Report } from '../check.ts'
 
@@ -84,8 +84,7 @@ async function checkLibrary(project: Project, tarballs: string[], report: Report
   await project.install(...TOOLS, ...OPTIONAL_PEERS)
   await project.expectOutput(/^done\n$/, 'node', 'optional-peers.mjs')
   await checkTypes(project, { 'types.mts': TYPED_PROGRAM, 'types.cts': TYPED_PROGRAM })
-  await checkTypes(project, { 'types.mts': NODE_PROGRAM })
-  for (const [specifier, text] of ENTRY_POINT_PROGRAMS)
+  for (const [specifier, text] of generateWrappers())
     if (WITHOUT_PEERS.test(specifier)) await checkTypes(project, { 'types.mts': text })
   await project.expectOutput(/"openHandles":\[\]/, 'jest', '--detectOpenHandles', '--json')
   await checkRuntimes(project)

@@ -26,7 +26,7 @@ const LOAD_ALL = `
 const { exports: entries, peerDependencies } = require('hearsay/package.json')
 const lacksPeer = ({ code, message }) =>
   code === 'ERR_MISSING_DEPENDENCY' && message.split(' ').at(-1) in peerDependencies
-for (const subpath of Object.keys(entries).filter((name) => !name.endsWith('.json')))
+for (const subpath of Object.keys(entries).filter((name) => !name.endsWith('.json') && !name.includes('*')))
   for (const load of [async (name) => require(name), (name) => import(name)])
     load('hearsay' + subpath.slice(1)).catch((error) => { if (!lacksPeer(error)) throw error })
 `
