@@ -29,8 +29,8 @@ export default defineConfig({
       { text: 'Documentation', link: '/contents' },
       { text: 'API', link: '/api/', activeMatch: '^/api/' },
       { text: 'Playground', link: '/playground/index.html', target: '_self' },
-      { text: 'Case studies', link: '/how-to/case-studies', activeMatch: 'studies' },
-      { text: 'Benchmarks', link: '/reference/performance' },
+      { text: 'Case studies', link: '/lab#case-studies', activeMatch: 'studies' },
+      { text: 'Benchmarks', link: '/performance' },
       {
         text: version,
         items: [

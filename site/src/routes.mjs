@@ -3,6 +3,7 @@ import { posix } from 'node:path'
 /** The first pattern that matches a file of the repository gives the route of its page. */
 const PAGES = [
   [/^README\.md$/, '/overview'],
+  [/^SECURITY\.md$/, '/threat-model'],
   [/^docs\/README\.md$/, '/contents'],
   [/^docs\/(.*)\.md$/, '/$1'],
   [/^packages\/lab\/src\/studies\/([^/]+)\/README\.md$/, '/studies/$1'],

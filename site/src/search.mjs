@@ -20,7 +20,9 @@ export const miniSearch = {
         /\/(?:reference|internals|source|studies|examples|deploy)\/|\/(?:overview|contents|changelog|contributing|alternatives|glossary|limits|performance|lab)\./.test(
           id,
         )
-      if (!id.includes('/api/')) return (isBackground ? 1 : 4) * (titles.length === 0 ? 2 : 1)
+      const isOperations =
+        /\/(?:agent-operations|consul-and-serf|forming-a-cluster|security|threat-model|extras)\./.test(id)
+      if (!id.includes('/api/')) return (isBackground ? 1 : isOperations ? 2 : 4) * (titles.length === 0 ? 2 : 1)
       return (term.startsWith('#name:') ? 10 : 1) * (id.includes('/hearsay.html') ? 1.5 : 1)
     },
   },

@@ -70,7 +70,7 @@ export const check: Check = {
 function checkLinks(folder: string, report: Report): void {
   const links = ['nowhere.html', 'overview.html#nowhere', '#nowhere', '/overview.html']
   const image = 'https://example.com/image.png'
-  const html = [...links, 'overview.html#status'].map((link) => `<a href="${link}"></a>`).join('')
+  const html = [...links, 'overview.html#limits'].map((link) => `<a href="${link}"></a>`).join('')
   writeFileSync(join(folder, 'broken.html'), `${html}<img src="${image}">`)
   const planted = [...links, image].map((link) => `broken.html: ${link}`)
 
