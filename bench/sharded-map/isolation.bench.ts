@@ -1,7 +1,7 @@
 /**
  * `npm run bench -- isolation [ROW…]`: what the users of a healthy server notice while the other server is sick.
  *
- * Two servers run the Express service of "Migrate from Redis". Each has two workers, a data directory and its own loopback
+ * Two servers run the Express service of "Sessions and rate limits". Each has two workers, a data directory and its own loopback
  * address. Only the healthy server gets requests: five visitors per second log in, view eight pages and log out. A request
  * fails if it gets an error, the wrong user, or no answer within 10 seconds. Each row starts new servers.
  *

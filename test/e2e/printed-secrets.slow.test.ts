@@ -251,7 +251,7 @@ describe('a node with every plugin', () => {
     expect(methods.filter((name) => !(name in METHODS) && !RETURN_NO_HANDLE.includes(name))).toEqual([])
     const { exports } = JSON.parse(readFileSync('packages/hearsay/package.json', 'utf8')) as { exports: object }
     const others = Object.keys(exports).filter((name) => !(name in ENTRY_POINTS) && !name.startsWith('./unstable'))
-    expect(others.sort()).toEqual(['./core', './package.json', './plugins'])
+    expect(others.sort()).toEqual(['./core', './internal/*.js', './package.json', './plugins'])
   })
 
   it.each(Object.entries({ ...METHODS, ...ENTRY_POINTS }))('has no secret in %s', async (name, open) => {
