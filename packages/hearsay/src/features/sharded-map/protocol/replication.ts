@@ -1,7 +1,6 @@
 import { DecodeError, randomUint48 } from 'hearsay-common'
 import type { Env, PeerId, TimerId } from '../../../core/env.ts'
 import { invariant } from '../../../core/invariant.ts'
-import { isSameMachine } from '../../../core/machine.ts'
 import type { Placement } from '../../../core/placement.ts'
 import type { Ballot, ShardOwnership } from '../../../core/ports.ts'
 import { Account } from './budget.ts'
@@ -29,7 +28,7 @@ import { type Change, type Entry, isNewer, MAX_TIME_US, type ShardCopy, type Sta
 import { type OnCommit, type Shard, ShardTable } from './shard-table.ts'
 import { removeExpired } from './sweep.ts'
 import { Tombstones } from './tombstones.ts'
-import type { Replica, View, ViewMember } from './view.ts'
+import { isSameHost, type Replica, type View, type ViewMember } from './view.ts'
 import type { ViewChange } from './view-change.ts'
 import { ViewChanger } from './view-changer.ts'
 import { advance, type Work } from './work.ts'
@@ -278,7 +277,7 @@ export class Replication implements ReplicatedShards, ReplicaContext {
   }
 
   #storesElsewhere(replica: Replica | undefined, sick: Replica = this.self): boolean {
-    return replica?.hasDisk === true && !isSameMachine(replica, sick)
+    return replica?.hasDisk === true && !isSameHost(replica, sick)
   }
 
   failedDiskOf({ backups }: Shard): string | undefined {

@@ -19,3 +19,11 @@ it.each([
     expect(view.mayBeOnlyOn(ids), [...ids].join()).toBe(SHARDS.some((shard) => view.isOnlyOn(shard, ids)))
   }
 })
+
+it('puts a backup on another loopback address, as in a rehearsal of two servers on one computer', () => {
+  const place = { group: '', cluster: 0, machine: 0, hasDisk: true, backups: 1 }
+  const hosts = ['127.0.0.2', '127.0.0.2', '127.0.0.3', '127.0.0.3']
+  const members = hosts.map((host, id) => ({ ...candidate(`n${id}`), ...place, host, id, instance: id }))
+  const view = new View({ number: 1, digest: 0 }, members)
+  expect(SHARDS.filter((shard) => new Set(view.holdersOf(shard).map(({ host }) => host)).size < 2)).toEqual([])
+})

@@ -1,5 +1,5 @@
 import type { ByteReader, ByteWriter } from 'hearsay-common'
-import { isSameMachine, type Place } from '../../../core/machine.ts'
+import type { Place } from '../../../core/machine.ts'
 import type { Ballot } from '../../../core/ports.ts'
 import {
   type Candidate,
@@ -78,7 +78,7 @@ export class View implements Ballot {
       let bestDistance = -1
       for (const next of this.placement.candidates) {
         if (chosen.includes(next)) continue
-        const isOtherHost = chosen.every((holder) => !isSameMachine(holder, next))
+        const isOtherHost = chosen.every((holder) => !isSameHost(holder, next))
         const distance = Number(isOtherHost) + Number(isOtherHost && chosen.every(({ zone }) => zone !== next.zone))
         if (distance < bestDistance || (distance === bestDistance && !outranks(next, best as Candidate, shard)))
           continue
@@ -104,7 +104,7 @@ export class View implements Ballot {
     const { candidates } = this.placement
     const among = candidates.filter(({ id }) => ids.has(id))
     const hasOtherHost = (owner: ViewMember, members: readonly ViewMember[]): boolean =>
-      owner.backups > 0 && members.some((other) => other !== owner && !isSameMachine(owner, other))
+      owner.backups > 0 && members.some((other) => other !== owner && !isSameHost(owner, other))
     return among.some(
       (owner) =>
         among.length > Math.min(owner.backups, candidates.length - 1) &&
@@ -162,4 +162,12 @@ export function readReplica(from: ByteReader): Replica {
     from.fail('an id is malformed')
   const backups = from.integer('the number of backups', 0, MAX_BACKUPS)
   return { id, host, group, cluster, machine, backups, hasDisk: from.integer('a flag', 0, 1) === 1 }
+}
+
+/**
+ * Returns whether two members fail together. Unlike for the quorum, each loopback address is a host of its own, so that two
+ * servers can be rehearsed on one computer.
+ */
+export function isSameHost(a: Place, b: Place): boolean {
+  return a.host === b.host || (Boolean(a.group) && a.group === b.group)
 }
