@@ -397,7 +397,7 @@ export interface Codes {
    */
   ERR_NO_SUCH_LEASE: 'HearsayError'
   /**
-   * No member has this name, or the member does not take part in the feature.
+   * No member has this name, or the member has not enabled the feature.
    * Remedy: Choose a name from `node.members()`.
    */
   ERR_NO_SUCH_MEMBER: 'HearsayError' | 'http'

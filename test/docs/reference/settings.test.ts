@@ -33,7 +33,7 @@ const GROUPS: Readonly<Record<string, readonly [file: string, columns: Readonly<
   store: ['features/store/protocol/replica/options.ts', { Default: storeOptions({}) }],
 }
 
-/** What the page says elsewhere: the unit, and a default that comes without a reason. */
+/** The parts of a docstring that other columns show: the unit, and a default without a reason. */
 const REPEATED = /, in milliseconds| Default: (?:[\d,.]+(?: MiB)?|`\w+`|(?:one|ten) \w+)\.(?= |$)/g
 
 function docstringOf(source: string, name: string): string {
