@@ -39,7 +39,8 @@ export const part: Part = async (bench) => {
       { name: 'Redis', round: roundOf(plain), target: isBatched ? 1.5 : 2 },
       { name: 'Redis, TLS, WAIT', round: roundOf(secure), target: isBatched ? 0.5 : 2 },
     )
-    for (const cluster of clusters) await on(cluster, 'delete', load.keys)
+    const written = load.type === 'increment' ? Math.min(load.keys, load.count) : load.keys
+    for (const cluster of clusters) await on(cluster, 'delete', written)
   }
 
   for (const bytes of bench.sizes('values', 1000)) {

@@ -70,7 +70,11 @@ describe('a node without an optional plugin', () => {
     const heavy = bundled.filter((file) =>
       /features\/(?:store|crdt|payloads)\/|replication\/overlay\/|re2js/.test(file),
     )
-    // the host's storage builds on these two
-    expect(heavy.map((file) => file.replace(/.*\//, '')).sort()).toEqual(['record-heap.ts', 'storage.ts'])
+    // the host's storage builds on these
+    expect(heavy.map((file) => file.replace(/.*\//, '')).sort()).toEqual([
+      'record-heap.ts',
+      'sorted-keys.ts',
+      'storage.ts',
+    ])
   })
 })
