@@ -453,9 +453,9 @@ export interface Codes {
    */
   ERR_REDIS: 'warning'
   /**
-   * A safety check refused to remove a key that is in use, to remove a live member, or to replace a backup with an
-   * empty one.
-   * Remedy: Switch to another key first. For a member or a backup, check that you mean it, and pass `force`.
+   * A safety check refused to remove a key that is in use, to remove a live member, to replace a backup with an
+   * empty one, or to restore keys that a map may have deleted.
+   * Remedy: Switch to another key first. In the other cases, check that you mean it, and pass `force`.
    */
   ERR_REFUSED: 'HearsayError'
   /**

@@ -81,8 +81,8 @@ export const mapBackupQuery: v.GenericSchema<unknown, { name: string; force?: bo
 /** `POST map/restore`. */
 export const mapRestoreQuery: v.GenericSchema<
   unknown,
-  RestoreParameters & { name: string; fromMap?: string | undefined }
-> = v.strictObject({ name: text, ...restoreFields, fromMap: v.optional(text) })
+  RestoreParameters & { name: string; fromMap?: string | undefined; force?: boolean | undefined }
+> = v.strictObject({ name: text, ...restoreFields, fromMap: v.optional(text), force: flagText })
 
 /** `POST store/accept-data-loss`. */
 export const dataLossBody: v.GenericSchema<unknown, StoreSelector> = v.strictObject({ store })

@@ -7,6 +7,8 @@ import { REDIS_FORMATS } from './redis-formats.ts'
 import type { ImportFlags } from './redis-import.ts'
 import { type RestoreFlags, restoreFile } from './upload.ts'
 
+const FORCE_HELP = 'also add the keys whose deletion or logout the map may have forgotten'
+
 /** `hearsay map backup`, `restore` and `import`. */
 export function mapBackupCommands(): Command[] {
   return [backupCommand(), restoreCommand(), importCommand()]
@@ -28,6 +30,7 @@ function restoreCommand(): Command {
     .argument('<MAP>', 'the name of the map')
     .argument('<FILE>', 'the backup on this machine')
     .option('--overwrite', 'also undo later writes and deletions, except those of sessions')
+    .option('--force', FORCE_HELP)
     .option('--dry-run', 'list the keys that would change, and write nothing')
     .option('--from-map <NAME>', 'name of the map that was backed up, if it is another one')
     .action((name: string, path: string, flags: RestoreFlags & { readonly fromMap?: string }) =>
@@ -55,6 +58,7 @@ function importCommand(): Command {
     .option('--match <PATTERN>', 'only the Redis keys that match this pattern of SCAN (default: all with the prefix)')
     .addOption(new Option('--follow', 'keep copying changes and logouts until interrupted').conflicts('dryRun'))
     .option('--overwrite', 'also replace the keys that the map has, except sessions')
+    .option('--force', FORCE_HELP)
     .option('--dry-run', 'list the keys that would change, and write nothing')
     .option('--redis-ca <FILE>', 'trust these CA certificates, instead of the public ones')
     .option('--redis-cert <FILE>', 'client certificate for Redis')

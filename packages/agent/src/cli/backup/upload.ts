@@ -13,6 +13,7 @@ import { untilInterrupted } from '../until-interrupted.ts'
 /** The flags of the commands that restore a backup. */
 export interface RestoreFlags extends ClientOptions, SelectionOptions {
   readonly overwrite?: boolean
+  readonly force?: boolean
   readonly dryRun?: boolean
 }
 
@@ -63,12 +64,13 @@ export async function uploadBackup(
   { signal, bar }: { readonly signal: AbortSignal; readonly bar: ProgressBar | undefined },
 ): Promise<RestoreResult> {
   const { client, output } = createContext(flags)
-  const { overwrite, prefix, key, dryRun } = flags
+  const { overwrite, force, prefix, key, dryRun } = flags
   const query = {
     ...selector,
     mode: overwrite === true ? 'overwrite' : 'merge',
     prefix,
     key,
+    force: force?.toString(),
     dryRun: dryRun?.toString(),
   }
   for await (const line of client.restore(noun, query, backup, signal)) {

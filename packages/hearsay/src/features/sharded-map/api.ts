@@ -142,6 +142,7 @@ export interface ShardedMap<T = unknown> extends Handle<ShardedMapEvents> {
    * @example
    * const node = await createNode({ plugins: [shardedMap()] })
    * const scores = node.shardedMap<number>('scores')
+   * await scores.set('chess:asha', 1820)
    * for await (const [key, score] of scores.entries({ prefix: 'chess:' })) console.log(key, score)
    */
   entries(options?: ShardedMapScanOptions): AsyncIterableIterator<[key: string, value: T]>
@@ -174,7 +175,8 @@ export interface ShardedMap<T = unknown> extends Handle<ShardedMapEvents> {
    * @param source - The path of a file, or a function that returns the chunks. It is read twice.
    * @throws {HearsayError} Before anything changes: `ERR_CORRUPT`; `ERR_BAD_OPTION` for the backup of a store, another
    *   map or another codec; `ERR_NO_SUCH_KEY`; `ERR_NO_SUCH_FILE`; `ERR_UNSUPPORTED`. Later: `ERR_STORE_FULL` once the
-   *   keys that fit are written; `ERR_UNAVAILABLE`; `ERR_FILE`; `ERR_TIMEOUT`; `ERR_ABORTED`; `ERR_CLOSED`.
+   *   keys that fit are written; `ERR_REFUSED` for keys that need `force`; `ERR_UNAVAILABLE`; `ERR_FILE`; `ERR_TIMEOUT`;
+   *   `ERR_ABORTED`; `ERR_CLOSED`.
    * @example
    * const node = await createNode({ plugins: [shardedMap()] })
    * const plans = node.shardedMap('plans')
@@ -200,6 +202,11 @@ export interface ShardedMapRestoreOptions extends Omit<RestoreOptions, 'fromStor
   readonly mode?: 'merge' | 'overwrite' | undefined
   /** The name of the map that was backed up. Default: the name of this map. */
   readonly fromMap?: string | undefined
+  /**
+   * Also adds the keys of which the map can no longer tell whether it has lost or removed them. That may undo deletions and
+   * logouts. Without it, `restore()` writes the other keys, and rejects with `ERR_REFUSED`. Default: false.
+   */
+  readonly force?: boolean | undefined
 }
 
 /** The outcome of `restore()` on a sharded map. Each selected record counts in `restored`, `deleted` or `skipped`. */

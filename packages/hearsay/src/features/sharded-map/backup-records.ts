@@ -1,11 +1,11 @@
-import { type ByteReader, type ByteWriter, murmur3 } from 'hearsay-common'
+import type { ByteReader, ByteWriter } from 'hearsay-common'
 import type { BackupKind } from '../backup/index.ts'
 import { MAX_COPIED_BYTES, readKey, USES } from './protocol/shard-copy.ts'
 
 /**
  * What a record's `value` is. A backup has `encoded` values and `logout`s. An import does not know the map's codec, so it
  * has UTF-8 `text`, `json` or `bytes`, which the key's owner encodes. It can also report that a key was `deleted`. A
- * restore ends with a `receipt`, which is in no file.
+ * restore starts with a `receipt`, which is in no file.
  */
 export const FORMS = { encoded: 0, text: 1, json: 2, bytes: 3, logout: 4, deleted: 5, receipt: 6 } as const
 
@@ -58,14 +58,6 @@ export const MAP_BACKUP: BackupKind<string, MapRecord> = {
     return { key, form, value, use, expiresAt, version, origin, previous }
   },
   hasValue: ({ form }) => form < FORMS.logout,
-}
-
-const hash = new Int32Array(2)
-
-/** Returns a positive number that identifies the `value` of an imported record. */
-export function digestOf(value: Uint8Array): number {
-  murmur3(value, value.length, hash)
-  return 1 + ((hash[1] as number) & 0xfffff) * 2 ** 32 + ((hash[0] as number) >>> 0)
 }
 
 function writeTime(into: ByteWriter, time: number): void {

@@ -272,6 +272,17 @@ describe('the backup of a sharded map', () => {
       expect(await merge()).toMatchObject({ restored: 0, superseded: 200 })
     })
 
+    it('ends a logged-out session that was saved again, unless the map has seen the logout first', async () => {
+      const logOut: Step = (map) => Promise.all(['revoked', 'reused'].map((id) => new SessionStore(map).destroy(id)))
+      const { net, map, merge } = await rollBack((one) => new SessionStore(one).set('revoked', SESSION), logOut)
+      const sessions = new SessionStore(map)
+      await net.settle(sessions.destroy('reused'))
+      for (const id of ['revoked', 'reused']) await net.settle(sessions.set(id, { ...SESSION }))
+      expect(await merge()).toMatchObject({ deleted: 1 })
+      expect(await net.settle(sessions.get('revoked'))).toBeNull()
+      expect(await net.settle(sessions.get('reused'))).toMatchObject({ user: 'asha' })
+    })
+
     it('adds the lost sessions hours after a logout', async () => {
       const logIn: Step = (map) => {
         const sessions = new SessionStore(map)

@@ -199,7 +199,8 @@ export function backUpMap(
  *
  * @example
  * const node = await createNode({ plugins: [shardedMap()] })
- * await node.shardedMap('plans').ready()
+ * await node.shardedMap('plans').set('asha', 'team')
+ * await node.shardedMap('plans').backup('plans.backup')
  * await restoreMap(node, 'plans', 'plans.backup', { dryRun: true })
  */
 export function restoreMap(

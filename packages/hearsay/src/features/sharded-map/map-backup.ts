@@ -15,10 +15,19 @@ import {
 import { DEFAULT_TIMEOUT_MS } from '../ring/index.ts'
 import type { ShardedMapRestoreOptions, ShardedMapRestoreResult } from './api.ts'
 import { FORMS, IMPORT_MARK, MAP_BACKUP, type MapRecord } from './backup-records.ts'
+import { CLEARS_KEY } from './clears.ts'
 import { FULL_ADVICE } from './findings.ts'
 import { MAX_COPIED_BYTES, USES } from './protocol/shard-copy.ts'
 import { shardOf } from './protocol/shards.ts'
-import { encodeRestore, MAX_RECORDS, OUTCOMES, type Outcome, RESTORE_METHOD } from './restore-wire.ts'
+import {
+  type Baseline,
+  encodeRestore,
+  MAX_RECORDS,
+  OUTCOMES,
+  type Outcome,
+  RESTORE_METHOD,
+  readBaseline,
+} from './restore-wire.ts'
 import { emptyUnlessFinal, type ScanOptions, type ScanRoute, scanPages } from './scan.ts'
 import { NOTHING, SCANS } from './wire.ts'
 
@@ -86,7 +95,7 @@ export async function restoreMapBackup(
   backup: string | BackupReader,
   given: ShardedMapRestoreOptions,
 ): Promise<ShardedMapRestoreResult> {
-  checkOptions(given, { ...RESTORE_RULES, fromMap: 'string' })
+  checkOptions(given, { ...RESTORE_RULES, fromMap: 'string', force: 'boolean' })
   return whileOpen(access, (subject) =>
     withWaitLimits(subject.host, 'restore()', given, (signal) =>
       restore(access, subject, backup, { ...given, signal }),
@@ -106,38 +115,44 @@ async function restore(
   const verified = await source.verify(true)
   const { createdAt, details: written } = verified.header
   const isImport = written === '' || written.startsWith(IMPORT_MARK)
-  const owners = new Owners(subject, await run(() => access.route(signal)), options)
+  const owners = new Owners(subject, await run(() => access.route(signal)), options, createdAt)
   const codec = await run(() => owners.codec())
   if (!isImport && written !== codec) {
     const problem = `${source.label} has the codec "${escapeForTerminal(written)}", but sharded map "${subject.name}" has "${codec}"`
     throw badOption(`${problem}: restore it into a map with the same codec`)
   }
-  const receipt = written === '' ? undefined : receiptOf(isImport ? written : `backup ${verified.checksums[1]}`)
-  if (receipt !== undefined) await run(() => owners.deliver([receipt], true))
+  if (written !== '') await run(() => owners.deliver([receiptOf(isImport ? written : undefined)]))
   const totals = { restored: 0, deleted: 0, skipped: 0, superseded: 0 }
   let tooMany = 0
+  let uncertain = 0
   await source.replay(verified, async (records) => {
     for (const batch of batchesOf(records))
       for (const [{ key }, change] of await run(() => owners.deliver(batch))) {
         if (change === 'full') tooMany++
-        else if (change === 'skipped' || change === 'superseded') {
+        else if (change === 'uncertain' && !isImport) uncertain++
+        else if (change === 'skipped' || change === 'superseded' || change === 'uncertain') {
           totals.skipped++
-          totals.superseded += Number(change === 'superseded')
+          totals.superseded += Number(change !== 'skipped')
         } else {
           totals[change === 'deleted' ? change : 'restored']++
           if (onChange !== undefined && change !== 'rewritten') await run(async () => await onChange({ key, change }))
         }
       }
   })
-  if (tooMany === 0 && receipt !== undefined && source.selection === '') await run(() => owners.deliver([receipt]))
-  if (tooMany === 0) return { ...totals, createdAt }
+  if (tooMany + uncertain === 0) return { ...totals, createdAt }
+  if (tooMany === 0) {
+    const done = `sharded map "${subject.name}" ${options.dryRun === true ? 'would restore' : 'has restored'} ${plural(totals.restored, 'key')}`
+    const problem = `cannot tell whether ${uncertain} more were lost or deleted, because it has removed too many keys since the backup`
+    const advice = 'to add them, which may undo some deletions and logouts, run this again with force (--force)'
+    throw new HearsayError('ERR_REFUSED', `${done}, but ${problem}: ${advice}`)
+  }
   const problem = `sharded map "${subject.name}" has room for ${plural(totals.restored, 'key')}, but not for ${tooMany} more`
   throw new HearsayError('ERR_STORE_FULL', `${problem}: ${FULL_ADVICE}; then run this again`)
 }
 
-/** Returns the record by which a map remembers that it has had all keys of a source. README.md explains why. */
-function receiptOf(source: string): MapRecord {
-  const key = `hearsay:restored ${source.slice(0, 100)}`
+/** Returns the record that asks for the {@link Baseline} of an import from `source`, or else for that of a backup. */
+function receiptOf(source: string | undefined): MapRecord {
+  const key = source === undefined ? CLEARS_KEY : `hearsay:restored ${source.slice(0, 100)}`
   return { key, form: FORMS.receipt, value: NOTHING, use: USES.kept, expiresAt: Infinity, version: 0, origin: 0 }
 }
 
@@ -175,10 +190,12 @@ class Owners {
   readonly #subject: Subject
   readonly #route: ScanRoute
   readonly #options: ShardedMapRestoreOptions
-  /** See `RestoreRequest.restoredAt`. Delivering a receipt sets it. */
-  #restoredAt = 0
+  readonly #createdAt: number
+  /** Delivering a receipt sets it. */
+  #baseline: Baseline | undefined
 
-  constructor(subject: Subject, route: ScanRoute, options: ShardedMapRestoreOptions) {
+  constructor(subject: Subject, route: ScanRoute, options: ShardedMapRestoreOptions, createdAt = 0) {
+    this.#createdAt = createdAt
     this.#subject = subject
     this.#route = route
     this.#options = options
@@ -188,18 +205,15 @@ class Owners {
   codec(): Promise<string> {
     return this.#repeat(async () => {
       const owners = this.#route.placement()?.candidates ?? []
-      const answers = await Promise.all(owners.map(({ name }) => this.#ask(name, [], true)))
+      const answers = await Promise.all(owners.map(({ name }) => this.#ask(name, [])))
       return answers.includes(undefined) ? undefined : answers[0]?.codec
     })
   }
 
-  deliver(
-    records: readonly MapRecord[],
-    isDryRun = this.#options.dryRun === true,
-  ): Promise<Map<MapRecord, Exclude<Outcome, 'retry'>>> {
+  deliver(records: readonly MapRecord[]): Promise<Map<MapRecord, Exclude<Outcome, 'retry'>>> {
     const done = new Map<MapRecord, Exclude<Outcome, 'retry'>>()
     const send = async ([owner, own]: [string | undefined, MapRecord[]]): Promise<void> => {
-      const answer = owner === undefined ? undefined : await this.#ask(owner, own, isDryRun)
+      const answer = owner === undefined ? undefined : await this.#ask(owner, own)
       for (const [i, record] of own.entries()) {
         const outcome = OUTCOMES[answer?.outcomes[i] ?? 0] ?? 'retry'
         if (outcome !== 'retry') done.set(record, outcome)
@@ -232,16 +246,17 @@ class Owners {
   async #ask(
     owner: string,
     records: readonly MapRecord[],
-    isDryRun: boolean,
   ): Promise<{ codec: string; outcomes: Uint8Array } | undefined> {
     const route = this.#route
-    const { signal, mode } = this.#options
+    const { signal, mode, force, dryRun } = this.#options
     const request = encodeRestore(route.map, {
       overwrites: mode === 'overwrite',
-      isDryRun,
+      isForced: force === true,
+      isDryRun: dryRun === true,
       needsMerge: route.needsMerge(owner),
       sentAt: this.#subject.host.wallClock(),
-      restoredAt: this.#restoredAt,
+      createdAt: this.#createdAt,
+      baseline: this.#baseline,
       records,
     })
     const limits = { signal, timeoutMs: DEFAULT_TIMEOUT_MS }
@@ -255,7 +270,8 @@ class Owners {
     const reader = new ByteReader(response)
     if (reader.isAtEnd) return undefined
     const codec = reader.text('a codec').slice(0, 20)
-    this.#restoredAt = reader.integer('a version') || this.#restoredAt
+    const baseline = readBaseline(reader)
+    this.#baseline ??= baseline
     return { codec, outcomes: reader.rest() }
   }
 }

@@ -1,7 +1,8 @@
 import { badOption, encodeUtf8 } from 'hearsay-common'
 import { BackupEncoder } from '../backup/index.ts'
 import { checkKey } from '../ring/index.ts'
-import { digestOf, FORMS, IMPORT_MARK, MAP_BACKUP, type MapRecord } from './backup-records.ts'
+import { FORMS, IMPORT_MARK, MAP_BACKUP, type MapRecord } from './backup-records.ts'
+import { digestOf } from './protocol/removals.ts'
 import { MAX_COPIED_BYTES, USES } from './protocol/shard-copy.ts'
 import { signInRoleOf } from './sign-ins.ts'
 import {

@@ -27,7 +27,6 @@ import {
   USES,
 } from './protocol/shard-copy.ts'
 import { shardOf } from './protocol/shards.ts'
-import { TOMBSTONE_MS } from './protocol/tombstones.ts'
 import { type SignInRole, signInRoleOf } from './sign-ins.ts'
 import {
   type Batch,
@@ -295,10 +294,13 @@ export class MapService {
       return response
     }
     this.#unstored.set(key, undefined, now)
-    const { view, writer: author, version } = last ?? first
-    const entries = entry === stored ? [] : [[key, entry] as const]
-    const change = { view, writer: author, version, entries, result: { slot, sequence, response } }
     const mode = isLazyBatch ? 'lazy' : operations.every(isOfStore) ? 'quiet' : 'normal'
+    // An expired entry goes in a change of its own, because a removal with a result counts as the client's deletion.
+    if (last === undefined && entry !== stored)
+      this.#shards.write(shard, { ...first, entries: [[key, undefined]], result: undefined }, undefined, mode)
+    const { view, writer: author, version } = last ?? this.#shards.nextStamp(shard)
+    const entries = last === undefined ? [] : [[key, entry] as const]
+    const change = { view, writer: author, version, entries, result: { slot, sequence, response } }
     this.#shards.write(shard, change, undefined, mode)
     return response
   }
@@ -417,24 +419,18 @@ export class MapService {
     // because the other side of a partition may have renewed the session.
     if (this.#holder.purpose === 'sessions' && operation.condition === current?.version)
       return { response: YES, entry: undefined }
-    const entry = this.tombstoneOf(key, current, dot) // even for an absent key, which another copy may have
-    return entry === undefined && current === undefined ? { response: NO } : { response: existed, entry }
+    // Even an absent key is deleted, because another copy or a backup file may have it.
+    return { response: existed, entry: this.tombstoneOf(key, current, dot) }
   }
 
-  /**
-   * Returns what a client's deletion leaves of a key. The deletion of a session is a logout, whichever method asks for it.
-   * @param added - See `TombstonePolicy.restorableUntil()`.
-   */
-  tombstoneOf(key: string, current: Entry | undefined, dot: Dot, added = 0): Entry | undefined {
-    const { tombstones } = this.#holder
-    if (current !== undefined && this.roleOf(key, current) === 'session') return this.#logoutOf(dot, current.expiresAt)
-    const until = this.#shards.view?.hasDisks === true ? tombstones.restorableUntil(added) : 0
-    return until > 0 ? new Entry(dot, undefined, Math.max(until, this.#now + TOMBSTONE_MS)) : tombstones.create(dot)
+  /** Returns what a client's deletion leaves of a key. The deletion of a session is a logout, whichever method asks for it. */
+  tombstoneOf(key: string, current: Entry | undefined, dot: Dot): Entry | undefined {
+    const isSession = current !== undefined && this.roleOf(key, current) === 'session'
+    return isSession ? this.#logoutOf(dot, current.expiresAt) : this.#holder.tombstones.create(dot)
   }
 
   #logoutOf(dot: Dot, sessionEnd: number): Entry {
-    const until = this.#holder.tombstones.restorableUntil(0)
-    return new Entry(dot, null, Math.max(sessionEnd, until, this.#now + MIN_TOMBSTONE_MS))
+    return new Entry(dot, null, Math.max(sessionEnd, this.#now + MIN_TOMBSTONE_MS))
   }
 
   /** Sessions and cached values look alike, so an evictable entry is a session unless the map is known to be a cache. */
@@ -496,7 +492,7 @@ export class MapService {
     const minLeftMs = replacedAt > 0 ? operation.ttlMs - (time - replacedAt) / 1000 : 0
     const after = applyCount(before, operation, now, Math.max(leftMs, minLeftMs))
     const response = encodeTotal(true, time, operation.condition === COUNTS.reset ? before : after, now)
-    if (after === before) return { response }
+    if (after === before && operation.condition !== COUNTS.reset) return { response }
     if (after === undefined) return { response, entry: this.#holder.tombstones.create(dot) }
     return { response, entry: this.#entryOf(after, dot, after.expiresAt < Infinity ? USES.count : USES.kept) }
   }

@@ -1,14 +1,16 @@
 import { encodeUtf8, isUint8Array, sameBytes } from 'hearsay-common'
 import { decodeText, encodeValue } from '../../plugin-api/codec.ts'
 import { writerFor } from '../ring/index.ts'
-import { digestOf, FORMS, type MapRecord } from './backup-records.ts'
+import { FORMS, type MapRecord } from './backup-records.ts'
+import { CLEARS_KEY, clearsIn, MAX_CLEARS } from './clears.ts'
 import type { Holder } from './holder.ts'
 import type { MapService } from './map-service.ts'
 import { checkRoom } from './memory.ts'
+import { digestOf } from './protocol/removals.ts'
 import type { LocalShard } from './protocol/replicated-shards.ts'
 import { type Dot, Entry, sizeOf, USES } from './protocol/shard-copy.ts'
 import { shardOf } from './protocol/shards.ts'
-import { OUTCOMES, type Outcome, type RestoreRequest } from './restore-wire.ts'
+import { type Baseline, OUTCOMES, type Outcome, type RestoreRequest, writeBaseline } from './restore-wire.ts'
 import type { SignInRole } from './sign-ins.ts'
 import { MAX_TTL_MS, MIN_TOMBSTONE_MS, NOTHING, REUSE_MARK } from './wire.ts'
 
@@ -44,15 +46,15 @@ export async function serveRestore(
   })
   const codes = (await Promise.all(outcomes)).map((outcome) => OUTCOMES.indexOf(outcome))
   const writer = writerFor(service.codecName)
-  writer.integer(restorer.receiptVersion)
+  writeBaseline(writer, restorer.baseline)
   writer.raw(Uint8Array.from(codes))
   return writer.toBytes()
 }
 
 /** Decides what each record of a request changes. README.md explains the rules. */
 class Restorer {
-  /** The version of the receipt that a record has found. */
-  receiptVersion = 0
+  /** The answer to a receipt. */
+  baseline: Baseline | undefined
   readonly #holder: Holder
   readonly #service: MapService
   readonly #request: RestoreRequest
@@ -67,38 +69,61 @@ class Restorer {
 
   apply(shard: LocalShard, record: MapRecord): Outcome {
     const found = shard.get(record.key)
+    if (found === undefined && shard.lastWrite(record.key) !== undefined) return 'retry' // a log gets it at its commit
     if (record.form === FORMS.receipt) return this.#acknowledge(shard, record.key, found)
     if (found?.isFinal === true) return record.form < FORMS.logout ? 'superseded' : 'skipped'
     if (record.expiresAt <= this.#request.sentAt) return 'skipped'
-    const stored = found !== undefined && found.expiresAt > this.#now ? found : undefined
-    const current = stored?.isTombstone === true ? undefined : stored
+    const current = found?.isTombstone === false && found.expiresAt > this.#now ? found : undefined
     if (record.form === FORMS.logout) return this.#logOut(shard, record, current)
     if (record.form === FORMS.deleted) return this.#delete(shard, record, current)
-    if (stored !== undefined && isOlder(stored, shard, record))
-      return this.#set(shard, record, this.#encode(record), current === undefined ? 'added' : 'replaced')
+    if (current !== undefined && isOlder(current, shard, record))
+      return this.#set(shard, record, this.#encode(record), 'replaced')
     if (current !== undefined) return this.#replace(shard, record, current)
     const value = this.#encode(record)
-    const mayBeLoggedOut = record.version > 0 && record.version <= this.#holder.shards.local.forgottenUntil
-    const wasImported = record.previous !== undefined && record.previous.expiresAt > this.#request.sentAt
-    const wasRemoved =
-      stored !== undefined || hasHeld(shard, record) || wasImported || this.#mayUndo(shard, record, value)
-    if (wasRemoved && !(this.#request.overwrites && this.#roleOf(record, value) === undefined)) return 'superseded'
-    if (mayBeLoggedOut && this.#roleOf(record, value) === 'session') return 'superseded'
-    return this.#set(shard, record, value, 'added')
+    const { overwrites, isForced } = this.#request
+    const fate = overwrites && this.#roleOf(record, value) === undefined ? 'lost' : this.#fateOf(shard, record, found)
+    if (fate === 'removed') return 'superseded'
+    return fate === 'lost' || isForced ? this.#set(shard, record, value, 'added') : fate
   }
 
+  /**
+   * Tells why the map lacks a record's key.
+   * @param found - The key's tombstone or expired entry, which a log has yet to get.
+   */
+  #fateOf(shard: LocalShard, record: MapRecord, found: Entry | undefined): 'removed' | 'lost' | 'uncertain' {
+    const { baseline, sentAt } = this.#request
+    const { key, version, previous } = record
+    if (previous !== undefined && previous.expiresAt > sentAt) return 'removed'
+    if (baseline === undefined) return 'lost'
+    const isCleared = baseline.clears.some((clear) => clear.version > version && key.startsWith(clear.prefix))
+    if (isCleared) return 'removed'
+    // Versions compare exactly only within one history. Otherwise every known deletion counts, whatever the clocks say.
+    const isSameHistory = isOfHistory(shard, record)
+    const since = isSameHistory ? version : baseline.since
+    const { deletions } = shard.copy
+    const deletedAt = Math.max(deletions?.versionOf(key) ?? 0, found?.isTombstone === true ? found.version : 0)
+    if (deletedAt >= (isSameHistory ? since : 1)) return 'removed'
+    // An import's source may have renewed a key whose copy has expired here.
+    const expiries = version === 0 ? undefined : shard.copy.expiries
+    const expiredAt = Math.max(expiries?.versionOf(key) ?? 0, version > 0 ? (found?.version ?? 0) : 0)
+    if (expiredAt >= since) return 'removed'
+    if (Math.max(deletions?.horizon ?? 0, expiries?.horizon ?? 0) < since && baseline.clears.length < MAX_CLEARS)
+      return 'lost'
+    return hasHeld(shard, record) ? 'removed' : 'uncertain'
+  }
+
+  /** Finds the baseline. The first import from a source leaves a receipt, whose version is the baseline of later ones. */
   #acknowledge(shard: LocalShard, key: string, found: Entry | undefined): Outcome {
-    if (found?.isReceipt === false) return 'skipped'
-    this.receiptVersion = found?.version ?? 0
+    if (key === CLEARS_KEY) {
+      const ageMs = Math.max(0, this.#request.sentAt - this.#request.createdAt)
+      const since = Math.max(1, this.#holder.shards.time - 1000 * (ageMs + 1))
+      const clears = clearsIn(shard).filter(({ version }) => version >= since)
+      this.baseline = { since, clears: clears.slice(0, MAX_CLEARS) }
+      return 'skipped'
+    }
+    this.baseline = { since: found?.isReceipt === true ? found.version : Number.MAX_SAFE_INTEGER, clears: [] }
+    if (found !== undefined) return 'skipped'
     return this.#write(shard, key, (dot) => new Entry(dot, undefined, Infinity), 'skipped')
-  }
-
-  /** Returns whether an earlier restore from the same source may have added a key that the shard has removed since. */
-  #mayUndo({ copy }: LocalShard, record: MapRecord, value: Uint8Array): boolean {
-    if (!copy.mayHaveRemoved || copy.origin === 0 || copy.origin > this.#request.restoredAt) return false
-    // An import can also have new keys. A session is known to be new if no logout has lost its tombstone.
-    const isNewSession = record.version === 0 && this.#holder.shards.local.forgottenUntil === 0
-    return !(isNewSession && this.#roleOf(record, value) === 'session')
   }
 
   #replace(shard: LocalShard, record: MapRecord, current: Entry): Outcome {
@@ -119,7 +144,9 @@ class Restorer {
       entry.isEvictable || this.#service.signInRoleOf(record.key, entry.value) === 'session'
     const isLater = (entry: Entry): boolean => entry.version > record.version && hasHeld(shard, record)
     if (current !== undefined && (!isSession(current) || isLater(current) || isReused(current))) return 'skipped'
-    if (current === undefined && shards.local.tombstones >= shards.account.maxTombstones) return 'skipped' // keep the newer ones
+    // A tombstone would displace a newer one, so only the shard's log gets this logout.
+    if (current === undefined && shards.local.tombstones >= shards.account.maxTombstones)
+      return this.#write(shard, record.key, () => undefined, 'skipped')
     const expiresAt = Math.max(this.#expiryOf(record), current?.expiresAt ?? 0, this.#now + MIN_TOMBSTONE_MS)
     const create: Create = (dot) => new Entry(dot, null, expiresAt)
     return this.#write(shard, record.key, create, current === undefined ? 'skipped' : 'deleted')
@@ -189,14 +216,19 @@ class Restorer {
   }
 }
 
-/** Returns whether a record was read from this very shard, and not from one that has since been lost or rolled back. */
-function hasHeld({ copy }: LocalShard, { origin, version }: MapRecord): boolean {
-  return origin > 0 && origin === copy.origin && copy.mayHaveSeen(version)
+/** Returns whether a record was read from this shard, and not from one that has since been lost. */
+function isOfHistory({ copy }: LocalShard, { origin }: MapRecord): boolean {
+  return origin > 0 && origin === copy.origin
+}
+
+/** Returns whether the shard has had the record's write, which an older directory may lack. */
+function hasHeld(shard: LocalShard, record: MapRecord): boolean {
+  return isOfHistory(shard, record) && shard.copy.mayHaveSeen(record.version)
 }
 
 /** Returns whether the record has replaced an entry in the shard's own history, which an older directory has undone. */
-function isOlder(entry: Entry, { copy }: LocalShard, { origin, version }: MapRecord): boolean {
-  return origin > 0 && origin === copy.origin && entry.version < version
+function isOlder(entry: Entry, shard: LocalShard, record: MapRecord): boolean {
+  return isOfHistory(shard, record) && entry.version < record.version
 }
 
 /** Returns undefined for a value that JSON cannot represent, which no import has written. */

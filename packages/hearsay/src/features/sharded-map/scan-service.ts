@@ -1,5 +1,6 @@
 import { ByteWriter, Slab } from 'hearsay-common'
 import { writerFor } from '../ring/index.ts'
+import { CLEARS_SHARD, recordClear } from './clears.ts'
 import type { Holder } from './holder.ts'
 import type { MapService } from './map-service.ts'
 import type { LocalShard } from './protocol/replicated-shards.ts'
@@ -74,6 +75,11 @@ class PageBuilder {
     for (const id of this.#request.shards) {
       const shard = needsMerge && !shards.hasMergedWith(from, id) ? false : shards.readShard(id)
       if (shard === false) return id
+      if (kind === SCANS.clear && id === CLEARS_SHARD) {
+        const opened = shards.open(id)
+        if (opened === undefined) return id
+        this.deletions.push(recordClear(shards, opened, this.#request.prefix))
+      }
       if (shard !== undefined && kind === SCANS.size) this.#countKeys(shard)
       else if (shard !== undefined && kind === SCANS.clear) this.#clear(shard)
       else if (shard !== undefined) this.#list(shard)
@@ -130,9 +136,7 @@ class PageBuilder {
     this.#count += matches.length
     shards.eviction.limitTombstones(shards.account.maxTombstones, matches.length)
     const stamp = shards.nextStamp(shard)
-    const entries = matches.map(
-      ([key, entry]) => [key, this.#service.tombstoneOf(key, entry, stamp, this.#count)] as const,
-    )
+    const entries = matches.map(([key, entry]) => [key, this.#service.tombstoneOf(key, entry, stamp)] as const)
     this.deletions.push(
       new Promise((resolve) => shards.write(shard, { ...stamp, entries, result: undefined }, resolve)),
     )

@@ -3,9 +3,6 @@ import type { Replication } from './protocol/replication.ts'
 import { type Dot, Entry } from './protocol/shard-copy.ts'
 import { TOMBSTONE_MS } from './protocol/tombstones.ts'
 
-/** For how long after a start an operator is expected to restore a backup. */
-const RESTORE_MS = 86_400_000
-
 /** The services that a {@link TombstonePolicy} needs from its holder. */
 export interface TombstoneOwner {
   isStopped(): boolean
@@ -38,17 +35,6 @@ export class TombstonePolicy {
     const now = this.#context.host.elapsed()
     if (replication.isAlone && now - this.#openedAt < TOMBSTONE_MS) replication.keepTombstones(60_000) // it may meet a cluster
     return replication.mayBeSplit ? new Entry(dot, undefined, now + TOMBSTONE_MS) : undefined
-  }
-
-  /**
-   * Returns until when a tombstone should last for the sake of a restore, or 0. The map may have started empty, or from an
-   * older directory, and a restore then takes a missing key for a lost one. Half of the limit is left to other tombstones.
-   * @param added - The number of tombstones that the caller may have added, and that are not committed yet.
-   */
-  restorableUntil(added: number): number {
-    const { local, account } = this.#replication
-    const until = this.#openedAt + RESTORE_MS
-    return this.#context.host.elapsed() < until && local.tombstones + added < account.maxTombstones / 2 ? until : 0
   }
 
   /** Keeps writing tombstones for as long as a failed member may be on the other side of a partition. */

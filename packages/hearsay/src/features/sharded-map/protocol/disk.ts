@@ -337,7 +337,8 @@ export class Disk {
    * store them while the backups do.
    */
   #writeShard(into: ByteWriter, { copy, pending }: Shard, { number, digest }: Ballot): void {
-    const latest = pending ? copy.with(pending.map(({ change }) => change)) : copy
+    const changes = pending?.map(({ change }) => change)
+    const latest = changes ? copy.with(changes, this.#owner.elapsed()) : copy
     for (const field of [number, digest]) into.integer(field)
     into.double(this.#owner.wallClock())
     latest.write(into, this.#owner.elapsed())
@@ -348,7 +349,7 @@ export class Disk {
     for (const from of log) {
       for (const clock = this.#readClock(from); !from.isAtEnd; ) {
         const step = readRecord(from, clock)
-        if (step.type === 'change') copy.apply(step.change)
+        if (step.type === 'change') copy.apply(step.change, clock.now)
         if (step.type === 'used') copy.markUsed(step.key)
       }
     }

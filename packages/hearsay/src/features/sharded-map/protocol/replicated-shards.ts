@@ -8,11 +8,14 @@ import type { View, ViewMember } from './view.ts'
 
 /** A member's copy of a shard, as the map sees it. */
 export interface LocalShard
-  extends Pick<Shard, 'id' | 'bytes' | 'get' | 'keys' | 'acknowledgedEntries' | 'hasPending' | 'afterPending'> {
+  extends Pick<
+    Shard,
+    'id' | 'bytes' | 'get' | 'keys' | 'acknowledgedEntries' | 'hasPending' | 'afterPending' | 'lastWrite'
+  > {
   readonly copy: Readonly<
     Pick<
       Shard['copy'],
-      'entries' | 'bytes' | 'size' | 'tombstones' | 'nextExpiry' | 'origin' | 'mayHaveSeen' | 'mayHaveRemoved'
+      'entries' | 'bytes' | 'size' | 'tombstones' | 'nextExpiry' | 'origin' | 'mayHaveSeen' | 'deletions' | 'expiries'
     >
   >
   /** On the owner: the other members that have a copy. */

@@ -1,4 +1,5 @@
-import { type ByteReader, type ByteWriter, decodeLatin1, writeLatin1 } from 'hearsay-common'
+import { ByteReader, ByteWriter, decodeLatin1, writeLatin1 } from 'hearsay-common'
+import { RemovalLog } from './removals.ts'
 
 /** The largest value that a copy holds, in bytes. */
 export const MAX_COPIED_BYTES: number = 1024 * 1024
@@ -33,6 +34,11 @@ const MAX_PACKED_BYTES = 2048
 /** A value keeps its message's buffer alive only if it fills this much of it. */
 const MIN_KEPT_SHARE = 15 / 16
 const MAX_TTL_MS = 1e15
+/** The copies of an entry are taken to expire within this time of each other. */
+const EXPIRY_SKEW_MS = 1000
+/** An encoded copy has its removal logs in place of a result with this slot, which no client uses. */
+const REMOVALS_SLOT = 0
+const REMOVALS = new ByteWriter()
 const NO_GAPS: readonly number[] = []
 /** The most entries, writers and results that are accepted in a copy or a change from another member. */
 const MAX_RECEIVED = { entries: 131_072, writers: 1024, results: 16_384 } as const
@@ -129,7 +135,7 @@ export class Entry implements Dot {
     return this.#value === null
   }
 
-  /** Whether this is the tombstone by which a map remembers a restore. It never expires, and is never evicted. */
+  /** Whether this is the tombstone by which a map remembers an import or a `clear()`. It never expires, and is never evicted. */
   get isReceipt(): boolean {
     return this.#value === undefined && this.expiresAt === Infinity
   }
@@ -204,8 +210,10 @@ export class ShardCopy implements Stamp {
   nextExpiry: number = Number.POSITIVE_INFINITY
   /** The results of the operations that have changed this shard, and that a client may still ask for again. */
   results: Result[] | undefined
-  /** False if no key has ever been removed from the shard. True if one has, or if this copy came from elsewhere. */
-  mayHaveRemoved = false
+  /** The latest keys that were deleted or evicted, or whose TTL was shortened. A key with a tombstone follows when that goes. */
+  deletions: RemovalLog | undefined
+  /** The latest keys that have expired. */
+  expiries: RemovalLog | undefined
   #entries: Map<string, Entry> | undefined
   /**
    * The version vector, as a flat list of pairs: a writer id, and that writer's highest version. The last pair is the
@@ -272,16 +280,19 @@ export class ShardCopy implements Stamp {
     return this.version === version && this.writer === writer
   }
 
-  apply(change: Change): void {
+  /** @param keepsResult - False if the client no longer needs the change's result. */
+  apply(change: Change, now: number, keepsResult = true): void {
     let replaced: Map<number, Dot> | undefined
     for (const [key, entry] of change.entries) {
       const old = this.get(key)
       if (old !== undefined && old.writer !== change.writer) (replaced ??= new Map()).set(old.writer, old)
+      this.#logRemoval(key, old, entry, change, now)
       this.#set(key, entry, old)
     }
     this.view = change.view
     this.#firstVersion ||= change.version
-    if (change.result !== undefined && this.results?.push(change.result) === undefined) this.results = [change.result]
+    const { result } = change
+    if (keepsResult && result !== undefined && this.results?.push(result) === undefined) this.results = [result]
     if (replaced === undefined && this.#vector.length > 0 && this.writer === change.writer)
       this.#vector[this.#vector.length - 1] = change.version
     else if (change.version > 0) this.#record([...(replaced?.values() ?? []), change]) // an older copy may still have those
@@ -297,7 +308,7 @@ export class ShardCopy implements Stamp {
   }
 
   /** Returns a clone of this copy with `changes` applied. */
-  with(changes: readonly Change[]): ShardCopy {
+  with(changes: readonly Change[], now: number): ShardCopy {
     const copy = new ShardCopy()
     for (const [key, entry] of this.entries) copy.#set(key, entry)
     copy.#vector = [...this.#vector]
@@ -305,7 +316,9 @@ export class ShardCopy implements Stamp {
     copy.#forgottenVersion = this.#forgottenVersion
     copy.#gaps = this.#gaps
     copy.results = this.results && [...this.results]
-    for (const change of changes) copy.apply(change)
+    copy.deletions = RemovalLog.union(this.deletions)
+    copy.expiries = RemovalLog.union(this.expiries)
+    for (const change of changes) copy.apply(change, now)
     return copy
   }
 
@@ -322,7 +335,8 @@ export class ShardCopy implements Stamp {
       if (this.get(key) === undefined && !this.#hasRemoved(theirs)) copy.#set(key, theirs)
     copy.#firstVersion = Math.min(this.#firstVersion || dot.version, other.#firstVersion || dot.version)
     copy.#forgottenVersion = Math.max(this.#forgottenVersion, other.#forgottenVersion)
-    copy.mayHaveRemoved = true
+    copy.deletions = RemovalLog.union(this.deletions, other.deletions)
+    copy.expiries = RemovalLog.union(this.expiries, other.expiries)
     copy.#record([...other.#dots(), ...this.#dots(), dot])
     copy.view = Math.max(this.view, other.view)
     copy.results = [...(this.results ?? []), ...(other.results ?? [])]
@@ -355,9 +369,12 @@ export class ShardCopy implements Stamp {
       into.text(key)
       writeValue(into, entry, now)
     }
-    const results = this.results?.slice(-MAX_RECEIVED.results) ?? []
-    into.integer(results.length)
+    const results = this.results?.slice(1 - MAX_RECEIVED.results) ?? []
+    into.integer(results.length + 1)
     for (const result of results) writeResult(into, result)
+    RemovalLog.write(REMOVALS.clear(), this.deletions)
+    RemovalLog.write(REMOVALS, this.expiries)
+    writeResult(into, { slot: REMOVALS_SLOT, sequence: this.version, response: REMOVALS.toBytes() })
   }
 
   /** @throws {DecodeError} */
@@ -366,7 +383,6 @@ export class ShardCopy implements Stamp {
     copy.view = from.integer('a view number', 0, clock.maxView)
     copy.#firstVersion = from.integer('a version', 0, clock.maxVersion)
     copy.#forgottenVersion = from.integer('a version', 0, clock.maxVersion)
-    copy.mayHaveRemoved = true
     for (let left = from.integer('the number of writers', 0, MAX_RECEIVED.writers + 2 * MAX_GAPS); left > 0; left--) {
       const { writer, version } = readDot(from, clock)
       const isGap = left > 1 && copy.#vector.length === 0 && writer === MAX_WRITER - copy.#gaps.length
@@ -379,9 +395,35 @@ export class ShardCopy implements Stamp {
       const [key, entry] = readEntry(from, dot, clock)
       copy.#set(key, entry, copy.get(key))
     }
-    for (let left = from.integer('the number of results', 0, MAX_RECEIVED.results); left > 0; left--)
-      (copy.results ??= []).push(readResult(from))
+    let logs: ByteReader | undefined
+    for (let left = from.integer('the number of results', 0, MAX_RECEIVED.results); left > 0; left--) {
+      const result = readResult(from)
+      if (result.slot !== REMOVALS_SLOT) (copy.results ??= []).push(result)
+      else if (result.sequence === copy.version) logs = new ByteReader(result.response)
+    }
+    // A copy that version 0.6 has written or changed has forgotten all of its removals.
+    if (logs === undefined) (copy.deletions = new RemovalLog()).horizon = copy.version
+    else {
+      copy.deletions = RemovalLog.read(logs, clock.maxVersion)
+      copy.expiries = RemovalLog.read(logs, clock.maxVersion)
+    }
     return copy
+  }
+
+  /**
+   * A client's deletion, which is a change with a result, supersedes all earlier writes of the key. The owner's own removal
+   * supersedes only the entry, which an older data directory may have brought back. A count that just ends is not logged.
+   */
+  #logRemoval(key: string, old: Entry | undefined, entry: Entry | undefined, change: Change, now: number): void {
+    const isShortened = entry?.isTombstone === false && entry.expiresAt < (old?.expiresAt ?? 0) - EXPIRY_SKEW_MS
+    const isDeleted = entry === undefined && (old === undefined || change.result !== undefined)
+    if (isDeleted || (isShortened && old?.isTombstone === false))
+      (this.deletions ??= new RemovalLog()).add(key, change.version)
+    else if (old !== undefined && (old.isTombstone || (entry === undefined && old.use !== USES.count))) {
+      const hasExpired = !old.isTombstone && old.expiresAt <= now + EXPIRY_SKEW_MS
+      const log = hasExpired ? (this.expiries ??= new RemovalLog()) : (this.deletions ??= new RemovalLog())
+      log.add(key, old.version)
+    }
   }
 
   /**
@@ -398,7 +440,6 @@ export class ShardCopy implements Stamp {
   /** @param old - The entry that the key has, if any. */
   #set(key: string, entry: Entry | undefined, old?: Entry): void {
     this.size += Number(entry?.isTombstone === false) - Number(old?.isTombstone === false)
-    this.mayHaveRemoved ||= old?.isTombstone === false && entry?.isTombstone !== false
     if (old !== undefined) this.#count(old, -sizeOf(key, old))
     if (entry !== undefined) {
       this.#count(entry, sizeOf(key, entry))

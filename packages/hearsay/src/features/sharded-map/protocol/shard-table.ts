@@ -246,7 +246,7 @@ export class ShardTable {
       if (old?.isFinal === true) this.forgottenUntil = Math.max(this.forgottenUntil, old.version)
     }
     this.#count(shard, -1)
-    copy.apply(isCurrent ? change : { ...change, result: undefined })
+    copy.apply(change, this.#now(), isCurrent)
     this.#count(shard, 1)
     const growth = Math.max(0, this.bytes - bytes)
     this.growth += growth
