@@ -2,6 +2,9 @@ import { invariant } from '../../../core/invariant.ts'
 import type { QuorumOwner } from './context.ts'
 import type { Round } from './round.ts'
 
+/** A timer for less than this would fire before a virtual clock has advanced, and so be set again forever. */
+const ROUNDING_MS = 0.002
+
 /** This process's lease. A process that needs none still learns from its rounds whether it reaches a quorum. */
 export class Lease {
   /** The number of the latest roster in which more than half of the voters have granted this process a lease. */
@@ -49,7 +52,8 @@ export class Lease {
 
   remainingOf({ sentAt, wallSentAt }: Pick<Round, 'sentAt' | 'wallSentAt'>): number {
     const owner = this.#owner
-    return owner.leaseMs - Math.max(owner.elapsed() - sentAt, owner.wallClock() - wallSentAt)
+    const leftMs = owner.leaseMs - Math.max(owner.elapsed() - sentAt, owner.wallClock() - wallSentAt)
+    return Math.abs(leftMs) < ROUNDING_MS ? 0 : leftMs
   }
 
   /** Call it when a quorum has answered a round. Returns false if that round, or a later one, was answered before. */
