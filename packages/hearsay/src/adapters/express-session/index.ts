@@ -10,6 +10,7 @@ import {
   fitKey,
   forEachEntry,
   GENERATION_MARK,
+  KINDS,
   GRACE_MS,
   HASHED,
   LONG_ID,
@@ -296,7 +297,7 @@ export class SessionStore extends Store {
     const { timeoutMs } = this.#limits
     return this.#run(async () => {
       await forEachEntry(this.#map.scan({ timeoutMs }), ({ key, use }) => isEvictable(use) && this.#destroy(key))
-      this.#map.holder.problems.assertComplete()
+      await this.#map.finishClear(KINDS.evictable | KINDS.evictableKeyv, { timeoutMs })
     }, callback)
   }
 

@@ -5,11 +5,12 @@ import {
   COUNTS,
   forEachEntry,
   headOf,
+  KINDS,
+  kindOf,
   LONG_KEY_MARK,
   MAX_TTL_MS,
   OPERATIONS,
   type OpenShardedMap,
-  type ScannedEntry,
   type ShardedMapSource,
   spaceKey,
   spaceValue,
@@ -29,8 +30,8 @@ export interface KeySpaceOptions {
   mayBeSession(key: string): boolean
   /** Whether the value of such a key is a session, which must not replace the tombstone. */
   isSession(key: string, value: unknown): boolean
-  /** Whether an entry with the prefix belongs to another user of the map, and is neither listed nor cleared. */
-  isForeign?(entry: ScannedEntry): boolean
+  /** The `KINDS` of its keys. Others with the prefix belong to another user of the map, and are neither listed nor cleared. */
+  readonly kinds?: number | undefined
 }
 
 /**
@@ -110,7 +111,8 @@ export class KeySpace {
   /** Deletes the keys that start with `start`. */
   async clear(start: string): Promise<void> {
     await this.#forEach(start, (map, name, key) => this.#delete(map, name, key))
-    this.#map.current?.holder.problems.assertComplete()
+    const { prefix, timeoutMs, kinds = KINDS.all } = this.#options
+    await this.#map.use((map) => map.finishClear(kinds, { prefix: prefix + start, timeoutMs }))
   }
 
   #nameOf(key: string): string {
@@ -129,12 +131,11 @@ export class KeySpace {
     start: string,
     action: (map: OpenShardedMap<unknown>, name: string, key: string | undefined) => unknown,
   ): Promise<void> {
-    const options = this.#options
-    const { prefix, timeoutMs } = options
+    const { prefix, timeoutMs, kinds = KINDS.all } = this.#options
     const wanted = prefix + start
     return this.#map.use((map) =>
       forEachEntry(map.scan({ prefix: headOf(wanted), timeoutMs }), async (entry) => {
-        if (options.isForeign?.(entry) === true) return
+        if ((kindOf(entry) & kinds) === 0) return
         const stored = entry.key.includes(LONG_KEY_MARK)
           ? (await map.peek(entry.key, this.#limits, false))?.value
           : [entry.key]

@@ -5,6 +5,7 @@ import {
   type CallOptions,
   fitKey,
   forEachEntry,
+  KINDS,
   HASHED,
   keyvPrefix,
   keyvValue,
@@ -170,9 +171,15 @@ export class KeyvStore {
         }
         return map.change(entry.key, DELETE, this.#limits)
       }
-      if (!this.#isShared) return forEachEntry(this.#scan(map), remove).then(() => map.holder.problems.assertComplete())
-      map.warn('ERR_BAD_OPTION', SHARED)
-      throw badOption(SHARED)
+      if (this.#isShared) {
+        map.warn('ERR_BAD_OPTION', SHARED)
+        throw badOption(SHARED)
+      }
+      await forEachEntry(this.#scan(map), remove)
+      await map.finishClear(KINDS.keyv | KINDS.evictableKeyv, {
+        prefix: this.#prefix,
+        timeoutMs: this.#limits.timeoutMs,
+      })
     })
   }
 

@@ -1,7 +1,7 @@
 /** hearsay/unstorage: a driver for unstorage, and so for Nuxt, Nitro and Auth.js, without Redis. */
 import { Buffer } from 'node:buffer'
 import { badOption, checkOptions, numbers } from 'hearsay-common'
-import { type ShardedMapSource, STORE_TIMEOUT, unstoragePrefix, USES } from '../../features/sharded-map/index.ts'
+import { type ShardedMapSource, STORE_TIMEOUT, unstoragePrefix, KINDS } from '../../features/sharded-map/index.ts'
 import { KeySpace } from '../key-value/key-space.ts'
 
 /** Options for {@link hearsayDriver}. */
@@ -66,8 +66,7 @@ export function hearsayDriver(map: ShardedMapSource, options: UnstorageDriverOpt
     isSession: (_key, value) =>
       typeof value === 'string' ? value.includes('"sessionToken":') : 'sessionToken' in Object(value),
     // Keyv's keys contain "::", which unstorage reduces to one colon. A map never has both cached values and sessions.
-    isForeign: ({ key, use }) =>
-      prefix === '' && (key.includes('::') || use === USES.count || (use !== USES.kept && !evict)),
+    kinds: prefix === '' ? KINDS.plain | (evict ? KINDS.evictable : 0) : KINDS.all,
   })
   const set: UnstorageDriver['setItemRaw'] = async (key, value, given) => {
     const ttl = given?.ttl ?? defaultTtl

@@ -29,7 +29,10 @@ export interface MapRecord {
 /** An import has this prefix and a number that identifies its source, in place of the name of a codec. */
 export const IMPORT_MARK = 'import '
 
-/** A map's backup has the name of its codec. An import has none, or {@link IMPORT_MARK}. The records are in any order. */
+/**
+ * A map's backup has the name of its codec, and then the version of each `clear()` that it has seen, after a space. An import
+ * has an empty text, or {@link IMPORT_MARK}. The records are in any order.
+ */
 export const MAP_BACKUP: BackupKind<string, MapRecord> = {
   noun: 'map',
   writeDetails: (into, codec) => into.text(codec),

@@ -1,18 +1,40 @@
+import type { MapRecord } from './backup-records.ts'
+import { prefixOf } from './count.ts'
 import type { LocalShard, ReplicatedShards } from './protocol/replicated-shards.ts'
-import { Entry, MAX_KEY_LENGTH } from './protocol/shard-copy.ts'
+import { Entry, MAX_KEY_LENGTH, USES } from './protocol/shard-copy.ts'
 import { shardOf } from './protocol/shards.ts'
 
-/** The shard of this key has a receipt for each recent `clear()`, whose key is this text and the prefix. */
+/** The shard of this key has a receipt for each recent `clear()`, whose key is this text and the call's scope. */
 export const CLEARS_KEY = 'hearsay:cleared '
 /** The shard that has the receipts. */
 export const CLEARS_SHARD: number = shardOf(CLEARS_KEY)
-/** The most prefixes that a map remembers. */
+/** The most scopes that a map remembers. */
 export const MAX_CLEARS = 64
+/** The kinds of keys that an adapter's `clear()` can cover, as bits. A bare count is that of a limiter without a prefix. */
+export const KINDS = { plain: 1, evictable: 2, keyv: 4, evictableKeyv: 8, count: 16, bareCount: 32, all: 63 } as const
 
 /** A call of `clear()`. It also covers the keys that the map had lost at the time, which a restore must leave out. */
 export interface Clear {
-  readonly prefix: string
+  /** See {@link scopeOf}. */
+  readonly scope: string
   readonly version: number
+}
+
+/** Names the keys that have a prefix and one of some {@link KINDS}. A very long prefix is cut. */
+export function scopeOf(kinds: number, prefix: string): string {
+  return (kinds.toString(16).padStart(2, '0') + prefix).slice(0, MAX_KEY_LENGTH - CLEARS_KEY.length).toWellFormed()
+}
+
+/** Returns one of {@link KINDS}. */
+export function kindOf({ key, use }: Pick<MapRecord, 'key' | 'use'>): number {
+  if (use === USES.count) return prefixOf(key) === '' ? KINDS.bareCount : KINDS.count
+  if (key.includes('::')) return use === USES.kept ? KINDS.keyv : KINDS.evictableKeyv
+  return use === USES.kept ? KINDS.plain : KINDS.evictable
+}
+
+/** Returns whether a call would have deleted a record's key. */
+export function covers({ scope }: Clear, record: MapRecord): boolean {
+  return (Number.parseInt(scope.slice(0, 2), 16) & kindOf(record)) !== 0 && record.key.startsWith(scope.slice(2))
 }
 
 /** Lists the calls that {@link CLEARS_SHARD} remembers, latest first. */
@@ -21,21 +43,18 @@ export function clearsIn(shard: LocalShard): Clear[] {
   for (const key of shard.keys()) {
     const entry = shard.get(key)
     if (entry?.isReceipt === true && key.startsWith(CLEARS_KEY))
-      clears.push({ prefix: key.slice(CLEARS_KEY.length), version: entry.version })
+      clears.push({ scope: key.slice(CLEARS_KEY.length), version: entry.version })
   }
   return clears.sort((a, b) => b.version - a.version)
 }
 
 /** Writes the receipt of a call to {@link CLEARS_SHARD}. Resolves with whether it has committed. */
-export function recordClear(shards: ReplicatedShards, shard: LocalShard, prefix: string): Promise<boolean> {
+export function recordClear(shards: ReplicatedShards, shard: LocalShard, scope: string): Promise<boolean> {
   const stamp = shards.nextStamp(shard)
-  const key = (CLEARS_KEY + prefix).slice(0, MAX_KEY_LENGTH).toWellFormed()
-  const others = clearsIn(shard)
-    .map((clear) => CLEARS_KEY + clear.prefix)
-    .filter((other) => other !== key)
+  const others = clearsIn(shard).filter((clear) => clear.scope !== scope)
   const entries = [
-    [key, new Entry(stamp, undefined, Infinity)] as const,
-    ...others.slice(MAX_CLEARS - 1).map((oldest) => [oldest, undefined] as const),
+    [(CLEARS_KEY + scope).slice(0, MAX_KEY_LENGTH), new Entry(stamp, undefined, Infinity)] as const,
+    ...others.slice(MAX_CLEARS - 1).map((oldest) => [CLEARS_KEY + oldest.scope, undefined] as const),
   ]
   return new Promise((resolve) => shards.write(shard, { ...stamp, entries, result: undefined }, resolve))
 }

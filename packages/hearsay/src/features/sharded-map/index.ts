@@ -36,6 +36,7 @@ export type { ScannedEntry } from './scan.ts'
 export type { OpenShardedMap } from './sharded-map.ts'
 export * from './stored-forms.ts'
 export * from './stores.ts'
+export { KINDS, kindOf } from './clears.ts'
 export { CONDITIONS, COUNTS, GENERATION_MARK, MAX_TTL_MS, OPERATIONS, type Operation, reuseMarkOf } from './wire.ts'
 
 const { weight, tags, requireQuorum, codec, signal } = RING_RULES

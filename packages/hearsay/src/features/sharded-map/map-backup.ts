@@ -58,7 +58,8 @@ export async function writeMapBackup(
       subject.pending.run(async () => {
         const limits = { signal, strictSince: options.force === true ? undefined : access.host.now() }
         const route = await access.route(signal)
-        const details = await new Owners(subject, route, { signal }).codec()
+        const owners = new Owners(subject, route, { signal })
+        const details = [await owners.codec(), ...(await owners.findBaseline(CLEARS_KEY))].join(' ')
         let expectedRecords = 0
         for await (const { count } of scanPages(route, SCANS.size, limits)) expectedRecords += count
         return { expectedRecords, details, pages: readRecords(subject, route, limits) }
@@ -117,11 +118,13 @@ async function restore(
   const isImport = written === '' || written.startsWith(IMPORT_MARK)
   const owners = new Owners(subject, await run(() => access.route(signal)), options, createdAt)
   const codec = await run(() => owners.codec())
-  if (!isImport && written !== codec) {
-    const problem = `${source.label} has the codec "${escapeForTerminal(written)}", but sharded map "${subject.name}" has "${codec}"`
+  const [writtenCodec = '', ...seenClears] = written.split(' ')
+  if (!isImport && writtenCodec !== codec) {
+    const problem = `${source.label} has the codec "${escapeForTerminal(writtenCodec)}", but sharded map "${subject.name}" has "${codec}"`
     throw badOption(`${problem}: restore it into a map with the same codec`)
   }
-  if (written !== '') await run(() => owners.deliver([receiptOf(isImport ? written : undefined)]))
+  const receipt = isImport ? `hearsay:restored ${written.slice(0, 100)}` : CLEARS_KEY
+  if (written !== '') await run(() => owners.findBaseline(receipt, seenClears.map(Number)))
   const totals = { restored: 0, deleted: 0, skipped: 0, superseded: 0 }
   let tooMany = 0
   let uncertain = 0
@@ -142,18 +145,12 @@ async function restore(
   if (tooMany + uncertain === 0) return { ...totals, createdAt }
   if (tooMany === 0) {
     const done = `sharded map "${subject.name}" ${options.dryRun === true ? 'would restore' : 'has restored'} ${plural(totals.restored, 'key')}`
-    const problem = `cannot tell whether ${uncertain} more were lost or deleted, because it has removed too many keys since the backup`
+    const problem = `cannot tell whether ${uncertain} more were lost or deleted, because it has removed too many keys, was cleared, or cannot reach some members`
     const advice = 'to add them, which may undo some deletions and logouts, run this again with force (--force)'
     throw new HearsayError('ERR_REFUSED', `${done}, but ${problem}: ${advice}`)
   }
   const problem = `sharded map "${subject.name}" has room for ${plural(totals.restored, 'key')}, but not for ${tooMany} more`
   throw new HearsayError('ERR_STORE_FULL', `${problem}: ${FULL_ADVICE}; then run this again`)
-}
-
-/** Returns the record that asks for the {@link Baseline} of an import from `source`, or else for that of a backup. */
-function receiptOf(source: string | undefined): MapRecord {
-  const key = source === undefined ? CLEARS_KEY : `hearsay:restored ${source.slice(0, 100)}`
-  return { key, form: FORMS.receipt, value: NOTHING, use: USES.kept, expiresAt: Infinity, version: 0, origin: 0 }
 }
 
 function* batchesOf(records: readonly MapRecord[]): Generator<MapRecord[]> {
@@ -191,7 +188,6 @@ class Owners {
   readonly #route: ScanRoute
   readonly #options: ShardedMapRestoreOptions
   readonly #createdAt: number
-  /** Delivering a receipt sets it. */
   #baseline: Baseline | undefined
 
   constructor(subject: Subject, route: ScanRoute, options: ShardedMapRestoreOptions, createdAt = 0) {
@@ -208,6 +204,26 @@ class Owners {
       const answers = await Promise.all(owners.map(({ name }) => this.#ask(name, [])))
       return answers.includes(undefined) ? undefined : answers[0]?.codec
     })
+  }
+
+  /**
+   * Asks the owner of a receipt's key for the baseline of later requests. Returns the versions of its calls of `clear()`.
+   * @param seen - The versions of the calls to leave out.
+   */
+  async findBaseline(key: string, seen: readonly number[] = []): Promise<number[]> {
+    const receipt = {
+      key,
+      form: FORMS.receipt,
+      value: NOTHING,
+      use: USES.kept,
+      expiresAt: Infinity,
+      version: 0,
+      origin: 0,
+    }
+    await this.deliver([receipt])
+    const { since = 1, clears = [] } = this.#baseline ?? {}
+    this.#baseline = { since, clears: clears.filter(({ version }) => !seen.includes(version)) }
+    return clears.map(({ version }) => version)
   }
 
   deliver(records: readonly MapRecord[]): Promise<Map<MapRecord, Exclude<Outcome, 'retry'>>> {

@@ -388,6 +388,9 @@ export class MapService {
     const current = stored?.isTombstone === true ? undefined : stored
     const existed = current === undefined ? NO : YES
     if (isRead(operation)) return { response: join(this.#describe(current, now, operation)) }
+    // The logout of an absent session needs no tombstone if it says so, but the shard logs it for a restore.
+    if (type === OPERATIONS.destroy && operation.condition === CONDITIONS.present && stored === undefined)
+      return { response: NO, entry: undefined }
     if (!this.#holds(operation, current, stored)) return { response: NO }
     if (type <= OPERATIONS.save) {
       const isUsed = operation.isUsed === true || current?.use === USES.used

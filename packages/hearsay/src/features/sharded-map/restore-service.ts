@@ -2,7 +2,7 @@ import { encodeUtf8, isUint8Array, sameBytes } from 'hearsay-common'
 import { decodeText, encodeValue } from '../../plugin-api/codec.ts'
 import { writerFor } from '../ring/index.ts'
 import { FORMS, type MapRecord } from './backup-records.ts'
-import { CLEARS_KEY, clearsIn, MAX_CLEARS } from './clears.ts'
+import { CLEARS_KEY, clearsIn, covers, MAX_CLEARS } from './clears.ts'
 import type { Holder } from './holder.ts'
 import type { MapService } from './map-service.ts'
 import { checkRoom } from './memory.ts'
@@ -30,6 +30,7 @@ export async function serveRestore(
 ): Promise<Uint8Array> {
   const { host, run } = holder.context
   const { shards, problems } = holder
+  holder.tombstones.checkFailed()
   await new Promise<void>((resolve) => host.defer(resolve)) // or a restore into this node's own keys would starve its I/O
   if (holder.isClosed) return NOTHING
   host.reportLag()
@@ -76,14 +77,16 @@ class Restorer {
     const current = found?.isTombstone === false && found.expiresAt > this.#now ? found : undefined
     if (record.form === FORMS.logout) return this.#logOut(shard, record, current)
     if (record.form === FORMS.deleted) return this.#delete(shard, record, current)
-    if (current !== undefined && isOlder(current, shard, record))
-      return this.#set(shard, record, this.#encode(record), 'replaced')
-    if (current !== undefined) return this.#replace(shard, record, current)
+    if (current !== undefined && !isOlder(current, shard, record)) return this.#replace(shard, record, current)
     const value = this.#encode(record)
-    const { overwrites, isForced } = this.#request
-    const fate = overwrites && this.#roleOf(record, value) === undefined ? 'lost' : this.#fateOf(shard, record, found)
+    const { overwrites, isForced, baseline } = this.#request
+    const isWanted = overwrites && this.#roleOf(record, value) === undefined
+    const fate = isWanted || current !== undefined ? 'lost' : this.#fateOf(shard, record, found)
     if (fate === 'removed') return 'superseded'
-    return fate === 'lost' || isForced ? this.#set(shard, record, value, 'added') : fate
+    // The write would win against whatever the other side of a partition has done to the key.
+    const mayConflict = !isWanted && baseline !== undefined && this.#holder.tombstones.hasOtherSide
+    if ((fate === 'uncertain' || mayConflict) && !isForced) return 'uncertain'
+    return this.#set(shard, record, value, current === undefined ? 'added' : 'replaced')
   }
 
   /**
@@ -95,21 +98,22 @@ class Restorer {
     const { key, version, previous } = record
     if (previous !== undefined && previous.expiresAt > sentAt) return 'removed'
     if (baseline === undefined) return 'lost'
-    const isCleared = baseline.clears.some((clear) => clear.version > version && key.startsWith(clear.prefix))
-    if (isCleared) return 'removed'
-    // Versions compare exactly only within one history. Otherwise every known deletion counts, whatever the clocks say.
-    const isSameHistory = isOfHistory(shard, record)
-    const since = isSameHistory ? version : baseline.since
-    const { deletions } = shard.copy
+    const { deletions, expiries } = shard.copy
     const deletedAt = Math.max(deletions?.versionOf(key) ?? 0, found?.isTombstone === true ? found.version : 0)
-    if (deletedAt >= (isSameHistory ? since : 1)) return 'removed'
-    // An import's source may have renewed a key whose copy has expired here.
-    const expiries = version === 0 ? undefined : shard.copy.expiries
-    const expiredAt = Math.max(expiries?.versionOf(key) ?? 0, version > 0 ? (found?.version ?? 0) : 0)
-    if (expiredAt >= since) return 'removed'
-    if (Math.max(deletions?.horizon ?? 0, expiries?.horizon ?? 0) < since && baseline.clears.length < MAX_CLEARS)
-      return 'lost'
-    return hasHeld(shard, record) ? 'removed' : 'uncertain'
+    // An import's source may have renewed a key whose copy has expired here, so only deletions count.
+    if (version === 0)
+      return deletedAt > 0 ? 'removed' : (deletions?.horizon ?? 0) < baseline.since ? 'lost' : 'uncertain'
+    const clears = baseline.clears.filter((clear) => covers(clear, record)).map((clear) => clear.version)
+    const removedAt = Math.max(deletedAt, expiries?.versionOf(key) ?? 0, found?.version ?? 0, ...clears)
+    const forgottenClear = baseline.clears[MAX_CLEARS - 1]?.version ?? 0
+    const horizon = Math.max(deletions?.horizon ?? 0, expiries?.horizon ?? 0, forgottenClear)
+    if (isOfHistory(shard, record)) {
+      if (removedAt < version && horizon < version) return 'lost'
+      return removedAt >= version || hasHeld(shard, record) ? 'removed' : 'uncertain'
+    }
+    // Only wall clocks order two histories, and a wrong one must not bring a key back.
+    if (removedAt + horizon === 0) return 'lost'
+    return deletedAt > 0 || removedAt >= baseline.since ? 'removed' : 'uncertain'
   }
 
   /** Finds the baseline. The first import from a source leaves a receipt, whose version is the baseline of later ones. */
@@ -117,8 +121,7 @@ class Restorer {
     if (key === CLEARS_KEY) {
       const ageMs = Math.max(0, this.#request.sentAt - this.#request.createdAt)
       const since = Math.max(1, this.#holder.shards.time - 1000 * (ageMs + 1))
-      const clears = clearsIn(shard).filter(({ version }) => version >= since)
-      this.baseline = { since, clears: clears.slice(0, MAX_CLEARS) }
+      this.baseline = { since, clears: clearsIn(shard).slice(0, MAX_CLEARS) }
       return 'skipped'
     }
     this.baseline = { since: found?.isReceipt === true ? found.version : Number.MAX_SAFE_INTEGER, clears: [] }

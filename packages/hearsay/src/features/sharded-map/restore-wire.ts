@@ -33,9 +33,9 @@ export type Outcome = (typeof OUTCOMES)[number]
 
 /** The point in a map's history after which its removals win against a restore's records. */
 export interface Baseline {
-  /** The map's clock when the backup was taken, or when the first import from the same source began. */
+  /** The map's clock when the backup was taken, as far as wall clocks tell, or when the first import from the same source began. */
   readonly since: number
-  /** The later calls of `clear()`. */
+  /** The calls of `clear()` that the backup has not seen. */
   readonly clears: readonly Clear[]
 }
 
@@ -84,8 +84,8 @@ export function readRestore(from: ByteReader): RestoreRequest {
 export function writeBaseline(into: ByteWriter, baseline: Baseline | undefined): void {
   into.integer(baseline?.since ?? 0)
   into.integer(baseline?.clears.length ?? 0)
-  for (const { prefix, version } of baseline?.clears ?? []) {
-    into.text(prefix)
+  for (const { scope, version } of baseline?.clears ?? []) {
+    into.text(scope)
     into.integer(version)
   }
 }
@@ -93,7 +93,7 @@ export function writeBaseline(into: ByteWriter, baseline: Baseline | undefined):
 /** @throws {DecodeError} */
 export function readBaseline(from: ByteReader): Baseline | undefined {
   const since = from.integer('a version')
-  const length = from.integer('the number of prefixes', 0, MAX_CLEARS)
-  const clears = Array.from({ length }, () => ({ prefix: readKey(from), version: from.integer('a version') }))
+  const length = from.integer('the number of calls', 0, MAX_CLEARS)
+  const clears = Array.from({ length }, () => ({ scope: readKey(from), version: from.integer('a version') }))
   return since === 0 ? undefined : { since, clears }
 }

@@ -1,7 +1,10 @@
 import { describe, expect, it } from 'vitest'
 import { AVAILABLE, KEYS, type Member, start } from '../../../../../test/features/sharded-map/cluster.ts'
+import { hearsayStorage } from '../../adapters/better-auth/index.ts'
 import { RateLimitStore } from '../../adapters/express-rate-limit/index.ts'
 import { SessionStore } from '../../adapters/express-session/index.ts'
+import { KeyvStore } from '../../adapters/keyv/index.ts'
+import { hearsayDriver } from '../../adapters/unstorage/index.ts'
 import { virtualNetwork } from '../../testing/index.ts'
 import { type OpenShardedMap, type ShardedMapRestoreOptions, shardedMap } from './index.ts'
 import { type ImportKind, MapImport } from './map-import.ts'
@@ -95,6 +98,35 @@ describe.each(['an older directory', 'an empty directory', 'no directory'])(
       expect(await restore()).toMatchObject({ restored: 0, superseded: 200 })
     })
 
+    it.for([
+      ['the session store', (map) => new SessionStore(map).clear(), ['id']],
+      ['Keyv', (map) => new KeyvStore(map).clear(), ['::k']],
+      ['a limiter', (map) => new RateLimitStore(map, { prefix: 'login' }).resetAll(), ['login|ip']],
+      ['Better Auth', (map) => hearsayStorage(map).clear(), ['better-auth:token']],
+      ['unstorage', (map) => hearsayDriver(map, { base: 'app' }).clear(), ['app:k']],
+      ['unstorage without a base', (map) => hearsayDriver(map).clear(), ['app:k', 'better-auth:token', 'plain']],
+      ['a sign-out', (map) => hearsayStorage(map).delete('token'), ['better-auth:token']],
+    ] as [string, Step, string[]][])('leaves out just the keys that %s has cleared', async ([, clear, cleared]) => {
+      const { net, run, restore } = await lose((map) => {
+        const limits = new RateLimitStore(map, { prefix: 'login' })
+        limits.init({ windowMs: DAY_MS })
+        return Promise.all([
+          new SessionStore(map).set('id', SESSION),
+          new KeyvStore(map).set('k', 'v'),
+          limits.increment('ip'),
+          hearsayStorage(map).set('token', '{"session":{"token":"token"}}', 86_400),
+          hearsayDriver(map, { base: 'app' }).setItem('k', 'v'),
+          map.set('plain', 1),
+        ])
+      })
+      await net.fastForward(2 * HOUR_MS)
+      await run(clear)
+      const keys = ['id', '::k', 'login|ip', 'better-auth:token', 'app:k', 'plain']
+      await restore({ prefix: undefined, keys })
+      const values = (await run((map) => map.getMany(keys))) as unknown[]
+      expect(keys.filter((_, i) => values[i] === undefined).sort()).toEqual(cleared)
+    })
+
     it('is not hindered by what the map has removed before the backup', async () => {
       const { restore } = await lose(async (map) => {
         await Promise.all([map.clear(), ...[...KEYS, ...neighborsOf('key-0')].map((key) => map.delete(key))])
@@ -144,14 +176,33 @@ describe('a restore', () => {
     expect(await net.settle(map.restore(() => chunks))).toMatchObject({ restored: 88, superseded: 112 })
   })
 
-  it('adds the sessions of a backup that was taken after the map was cleared', async () => {
+  it('needs force after a clear() that only the clocks put before the backup', async () => {
     const net = virtualNetwork({ plugins: [shardedMap()] })
     const node = await net.createNode()
-    await net.settle(logIn(node.shardedMap('m')) as Promise<unknown>)
-    await net.settle(node.shardedMap('copy').clear())
+    const copy = node.shardedMap('copy')
+    await net.settle(copy.clear())
     await net.advance(1000)
+    await net.settle(logIn(node.shardedMap('m')) as Promise<unknown>)
     await net.settle(node.shardedMap('m').backup('/m'))
-    expect(await net.settle(node.shardedMap('copy').restore('/m', { fromMap: 'm' }))).toMatchObject({ restored: 200 })
+    await expect(net.settle(copy.restore('/m', { fromMap: 'm' }))).rejects.toThrow('cannot tell whether 200 more')
+    expect(await net.settle(copy.restore('/m', { fromMap: 'm', force: true }))).toMatchObject({ restored: 200 })
+  })
+
+  it.for(['has exited', 'is cut off'])('without a quorum, knows whether a holder that %s may return', async (fault) => {
+    const { net, members } = await start(3, { ...AVAILABLE, backups: 0 })
+    const [{ map, node }, ...others] = members
+    await net.settle(map.clear()) // the backup has seen this one
+    await net.settle(setAll(map) as Promise<unknown>)
+    await net.settle(map.backup('/m'))
+    const nodes = others.map((other) => other.node)
+    if (fault === 'is cut off') net.partition([node], nodes)
+    else for (const other of nodes) net.crash(other)
+    await net.advance(45_000)
+    const held = await net.settle(map.size())
+    const code = await net.settle(map.restore('/m')).catch((error: { code: string }) => error.code)
+    expect(held).toBeLessThan(100)
+    if (fault === 'is cut off') expect([code, await net.settle(map.size())]).toEqual(['ERR_REFUSED', held])
+    else expect(code).toMatchObject({ restored: 200 - held })
   })
 })
 

@@ -1,6 +1,6 @@
 import { ByteWriter, Slab } from 'hearsay-common'
 import { writerFor } from '../ring/index.ts'
-import { CLEARS_SHARD, recordClear } from './clears.ts'
+import { recordClear } from './clears.ts'
 import type { Holder } from './holder.ts'
 import type { MapService } from './map-service.ts'
 import type { LocalShard } from './protocol/replicated-shards.ts'
@@ -75,12 +75,11 @@ class PageBuilder {
     for (const id of this.#request.shards) {
       const shard = needsMerge && !shards.hasMergedWith(from, id) ? false : shards.readShard(id)
       if (shard === false) return id
-      if (kind === SCANS.clear && id === CLEARS_SHARD) {
+      if (kind === SCANS.receipt) {
         const opened = shards.open(id)
         if (opened === undefined) return id
         this.deletions.push(recordClear(shards, opened, this.#request.prefix))
-      }
-      if (shard !== undefined && kind === SCANS.size) this.#countKeys(shard)
+      } else if (shard !== undefined && kind === SCANS.size) this.#countKeys(shard)
       else if (shard !== undefined && kind === SCANS.clear) this.#clear(shard)
       else if (shard !== undefined) this.#list(shard)
       if (this.#isCut) break

@@ -2,6 +2,7 @@ import { ByteReader, HearsayError, type HearsayErrorCode } from 'hearsay-common'
 import type { Placement } from '../../core/placement.ts'
 import { DEFAULT_TIMEOUT_MS, writerFor } from '../ring/index.ts'
 import { RemoteError, type RequestOptions, type RpcApi } from '../rpc/index.ts'
+import { CLEARS_SHARD } from './clears.ts'
 import { MAX_COPIED_BYTES, readKey, USES } from './protocol/shard-copy.ts'
 import { SHARD_COUNT, shardOf } from './protocol/shards.ts'
 import { NOTHING, readTtl, SCAN_METHOD, SCANS } from './wire.ts'
@@ -71,7 +72,8 @@ type Remaining = Map<number, string | undefined>
 export async function* scanPages(route: ScanRoute, kind: number, options: ScanOptions): AsyncGenerator<ScanPage, void> {
   const { signal, timeoutMs = DEFAULT_TIMEOUT_MS } = options
   const remaining: Remaining = new Map()
-  for (let id = 0; id < SHARD_COUNT; id++) remaining.set(id, undefined)
+  for (let id = 0; id < SHARD_COUNT; id++)
+    if (kind !== SCANS.receipt || id === CLEARS_SHARD) remaining.set(id, undefined)
   let deadline = route.now() + timeoutMs
   while (remaining.size > 0) {
     if (signal?.aborted === true)
@@ -142,7 +144,7 @@ function encodeScan(map: string, { kind, prefix, strictMs, needsMerge, after, sh
 /** @throws {DecodeError} */
 export function readScan(from: ByteReader): ScanRequest {
   const flag = (): boolean => from.integer('a flag', 0, 1) === 1
-  const kind = from.integer('a kind of scan', SCANS.keys, SCANS.backup)
+  const kind = from.integer('a kind of scan', SCANS.keys, SCANS.receipt)
   const strictMs = from.integer('a duration')
   const needsMerge = flag()
   const after = flag() ? readKey(from) : undefined

@@ -37,6 +37,7 @@ import type { Connections } from './connections.ts'
 import { readSum, type Sum } from './count.ts'
 import { type CountLimits, Counters } from './counters.ts'
 import type { Holder } from './holder.ts'
+import { KINDS, scopeOf } from './clears.ts'
 import { type MapAccess, restoreMapBackup, writeMapBackup } from './map-backup.ts'
 import type { MapService } from './map-service.ts'
 import { tooLarge } from './memory.ts'
@@ -260,6 +261,12 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
 
   async clear(options: ShardedMapScanOptions = NO_OPTIONS): Promise<void> {
     await Array.fromAsync(this.#pages(SCANS.clear, this.#checkScan(options)))
+    await this.finishClear(KINDS.all, options)
+  }
+
+  /** @internal Call it after deleting all keys of some `KINDS`, so that a restore leaves out those that the map had lost. */
+  async finishClear(kinds: number, { prefix = '', signal, timeoutMs }: ScanOptions): Promise<void> {
+    await Array.fromAsync(this.#pages(SCANS.receipt, { prefix: scopeOf(kinds, prefix), signal, timeoutMs }))
     this.holder.problems.assertComplete()
   }
 

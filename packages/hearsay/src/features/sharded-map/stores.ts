@@ -12,6 +12,7 @@ import {
 import { sha256 } from '../../core/sha256.ts'
 import { DEFAULT_TIMEOUT_MS } from '../ring/index.ts'
 import type { ShardedMap } from './api.ts'
+import { KINDS } from './clears.ts'
 import { MAX_TIMEOUT_MS, MOVING_MS, SLOW_MS } from './client.ts'
 import { prefixOf, SEPARATOR, type Sum } from './count.ts'
 import type { CountLimits } from './counters.ts'
@@ -212,6 +213,10 @@ export class Limiter {
       await map.flush({ timeoutMs: writeMs }) // so that the owners know this process's keys
       const pages = map.scan({ prefix: this.#start, timeoutMs: writeMs })
       await forEachEntry(pages, (entry) => isOwn(entry) && map.count(entry.key, operation, this.#limits))
+      await map.finishClear(this.#start === '' ? KINDS.bareCount : KINDS.all, {
+        prefix: this.#start,
+        timeoutMs: writeMs,
+      })
     })
   }
 

@@ -44,13 +44,27 @@ export class TombstonePolicy {
     this.#failed.set(name, { instance, hasExited: false })
   }
 
+  /** Whether a member may be serving other copies of the keys, as of the last {@link checkFailed}. */
+  get hasOtherSide(): boolean {
+    const { mayBeSplit, awaited } = this.#replication
+    return mayBeSplit && (awaited.length > 0 || this.#failed.entries().some((member) => this.#mayServe(...member)))
+  }
+
+  /** Finds out which of the failed members have exited. */
+  checkFailed(): void {
+    for (const [name, member] of this.#failed)
+      if (this.#mayServe(name, member)) this.#owner.checkExit(name, member.instance, () => (member.hasExited = true))
+  }
+
+  #mayServe(name: string, { hasExited }: { readonly hasExited: boolean }): boolean {
+    return !hasExited && this.#context.node.member(name)?.status === 'failed'
+  }
+
   #reviewFailed(): void {
     if (this.#owner.isStopped()) return
-    const { host, node } = this.#context
-    for (const [name, member] of this.#failed) {
-      if (member.hasExited || node.member(name)?.status !== 'failed') this.#failed.delete(name)
-      else this.#owner.checkExit(name, member.instance, () => (member.hasExited = true))
-    }
+    const { host } = this.#context
+    for (const [name, member] of this.#failed) if (!this.#mayServe(name, member)) this.#failed.delete(name)
+    this.checkFailed()
     if (this.#failed.size === 0) return
     this.#replication.keepTombstones(TOMBSTONE_MS)
     host.schedule(TOMBSTONE_MS / 3, () => this.#reviewFailed())

@@ -52,7 +52,7 @@ export const OPERATIONS = {
 } as const
 const OPERATION_TYPES: ReadonlySet<number> = new Set(Object.values(OPERATIONS))
 /** The operations on all keys. Version 0.6 used the lower numbers for another format, and refuses these. */
-export const SCANS = { keys: 3, entries: 4, size: 5, clear: 6, backup: 7 } as const
+export const SCANS = { keys: 3, entries: 4, size: 5, clear: 6, backup: 7, receipt: 8 } as const
 /** The conditions of a write. A higher number is a version. */
 export const CONDITIONS = { always: 0, absent: 1, present: 2, notDestroyed: 3 } as const
 /** The kinds of `count` operation. The kind is sent in the operation's `condition` field. */
