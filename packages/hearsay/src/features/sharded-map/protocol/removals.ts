@@ -7,7 +7,7 @@ const hash = new Int32Array(2)
 /** Returns a positive number of 52 bits that identifies some bytes. */
 export function digestOf(value: Uint8Array): number {
   murmur3(value, value.length, hash)
-  return 1 + ((hash[1] as number) & 0xfffff) * 2 ** 32 + ((hash[0] as number) >>> 0)
+  return 1 + ((hash[1] as number) & 0xfffff) * 0x1_0000_0000 + ((hash[0] as number) >>> 0)
 }
 
 /** The keys that a shard has removed most recently, by which a restore tells a removed key from a lost one. */
