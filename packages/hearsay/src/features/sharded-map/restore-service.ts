@@ -113,7 +113,7 @@ class Restorer {
     }
     // Only wall clocks order two histories, and a wrong one must not bring a key back.
     if (removedAt + horizon === 0) return 'lost'
-    return deletedAt > 0 || removedAt >= baseline.since ? 'removed' : 'uncertain'
+    return removedAt >= baseline.since ? 'removed' : 'uncertain'
   }
 
   /** Finds the baseline. The first import from a source leaves a receipt, whose version is the baseline of later ones. */

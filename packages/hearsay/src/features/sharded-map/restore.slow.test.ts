@@ -127,6 +127,13 @@ describe.each(['an older directory', 'an empty directory', 'no directory'])(
       expect(keys.filter((_, i) => values[i] === undefined).sort()).toEqual(cleared)
     })
 
+    it('undoes no clear() of keys whose prefix was hashed with them', async () => {
+      const driver = (map: Map) => hearsayDriver(map, { base: `key-${'x'.repeat(1500)}` })
+      const { run, restore } = await lose((map) => driver(map).setItem('k', 'v'))
+      await run((map) => driver(map).clear())
+      expect(await restore()).toMatchObject({ restored: 0, superseded: 1 })
+    })
+
     it('is not hindered by what the map has removed before the backup', async () => {
       const { restore } = await lose(async (map) => {
         await Promise.all([map.clear(), ...[...KEYS, ...neighborsOf('key-0')].map((key) => map.delete(key))])
@@ -176,11 +183,13 @@ describe('a restore', () => {
     expect(await net.settle(map.restore(() => chunks))).toMatchObject({ restored: 88, superseded: 112 })
   })
 
-  it('needs force after a clear() that only the clocks put before the backup', async () => {
+  it.for(['clear', 'delete'])('needs force after a %s() that only the clocks put before the backup', async (method) => {
     const net = virtualNetwork({ plugins: [shardedMap()] })
     const node = await net.createNode()
     const copy = node.shardedMap('copy')
-    await net.settle(copy.clear())
+    await net.settle(copy.ready())
+    await net.fastForward(2 * HOUR_MS)
+    await net.settle<unknown>(method === 'clear' ? copy.clear() : Promise.all(KEYS.map((key) => copy.delete(key))))
     await net.advance(1000)
     await net.settle(logIn(node.shardedMap('m')) as Promise<unknown>)
     await net.settle(node.shardedMap('m').backup('/m'))
