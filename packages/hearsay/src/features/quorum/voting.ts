@@ -347,6 +347,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     swim.on('member-joined', () => context.run(() => layer.onCompany()))
     swim.on('member-suspected', () => this.#machine.isListed && this.#listing.poll())
     this.#mounted.on('change', () => this.#onChange())
+    this.#mounted.on('rejected', () => this.#context.countDrop('ERR_OUT_OF_RANGE'))
     this.#mounted.on('check-locks', () => void this.#checkLocks())
     this.#mounted.on('member-joined', () => this.#watchExits())
     this.#mounted.on('member-gone', ({ member }) => {

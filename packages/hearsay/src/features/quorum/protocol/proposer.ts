@@ -7,6 +7,7 @@ import { ROLES, type Status, UNFITNESS } from './messages.ts'
 import {
   type Candidate,
   chooseVoters,
+  CLUSTER_ID,
   hasVoters,
   isMajority,
   type Machine,
@@ -27,8 +28,6 @@ const UNWATCHED_MS = 2000
 const FOUNDING_STEP = 0x4000_0000
 /** A forced change skips more numbers than a machine that went on alone has used, and a step for each second of the date. */
 const FORCED = { step: 0x10_0000, first: 0x2_0000_0000 } as const
-/** A cluster's id has one bit for being in memory, 32 for the second of its founding, and 20 random ones. */
-const ID = { inMemory: 0x10_0000_0000_0000, second: 0x10_0000 } as const
 
 /**
  * The grounds on which some machines may change the roster. See README.md.
@@ -261,7 +260,9 @@ export class Proposer {
         : Math.max(highest + FORCED.step, FORCED.first + seconds * FORCED.step) + (env.random() % FORCED.step)
     // A cluster with disks prevails over one without, and otherwise the older one.
     const newId =
-      (machine.storage === STORAGES.memory ? ID.inMemory : 0) + seconds * ID.second + (env.random() % ID.second)
+      (machine.storage === STORAGES.memory ? CLUSTER_ID.inMemory : 0) +
+      seconds * CLUSTER_ID.second +
+      (env.random() % CLUSTER_ID.second)
     const isOrdered = this.order === 'take over'
     const takeover = isOrdered ? { below: floor, survivors: [...this.#liveMachines] } : roster.takeover
     if (isOrdered && authority === 'founding') this.order = 'found'

@@ -10,6 +10,7 @@ import { type Holder, Holders, MAX_LEASE_MS } from './holders.ts'
 import { Lease } from './lease.ts'
 import { compareRosters, Ledger } from './ledger.ts'
 import {
+  isPlausible,
   type Answer,
   type LedgerState,
   QUORUM_TAGS,
@@ -233,6 +234,7 @@ export class QuorumLayer implements Layer<QuorumMessage> {
   onMessage(from: PeerId, message: QuorumMessage): void {
     const peer = this.peers.byId.get(from)
     if (peer === undefined || peer.isIgnored || this.#own === undefined) return
+    if (!isPlausible(message)) return this.#env.emit({ type: 'rejected' })
     const { status } = message
     const isUpdate = status.version > (peer.status?.version ?? 0)
     this.#owner.onHeard(from, peer.instance)

@@ -6,6 +6,9 @@ export const MAX_VOTERS = 5
 /** How long a machine keeps what it has promised: as long as its process, its container or its disk. */
 export const STORAGES = { memory: 0, container: 1, disk: 2 } as const
 
+/** A cluster's id has one bit for being in memory, 32 for the second of its founding, and 20 random ones. */
+export const CLUSTER_ID = { inMemory: 0x10_0000_0000_0000, second: 0x10_0000 } as const
+
 /** A data directory, or else one process. It has at most one vote. */
 export interface Machine {
   readonly id: number
