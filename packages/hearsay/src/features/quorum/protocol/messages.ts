@@ -2,7 +2,7 @@ import { type Field, FLAG, FLOAT, list, optional, record, TEXT, UINT } from '../
 import type { Ballot, ViewRecord } from '../../../core/ports.ts'
 import type { Protocol } from '../../../core/protocol.ts'
 import { type Holder, MAX_HOLDERS } from './holders.ts'
-import { CLUSTER_ID, type Machine, MAX_VOTERS, type Roster, type Voter } from './roster.ts'
+import { type Machine, MAX_VOTERS, type Roster, type Voter } from './roster.ts'
 
 /** The limit on the number of view records plus the number of their members, so that a ledger fits in one message. */
 export const MAX_RECORDED = 32_768
@@ -89,17 +89,9 @@ export interface QuorumEvent {
   /**
    * - `change`: the lease, the roster, the quorum or the result of a write to the register has changed.
    * - `check-locks`: asks which processes of the data directory are running.
-   * - `rejected`: a message was dropped, because no process can have sent it. See {@link isPlausible}.
+   * - `rejected`: a message was dropped, because no process can have sent it.
    */
   readonly type: 'change' | 'check-locks' | 'rejected'
-}
-
-/**
- * Returns whether a message names one cluster, with an id that a founding can produce. The lowest id prevails, so a faulty
- * one would make every machine give its roster up.
- */
-export function isPlausible({ status: { cluster }, state }: QuorumMessage): boolean {
-  return (cluster === 0 || cluster >= CLUSTER_ID.second) && (state?.roster.id ?? cluster) === cluster
 }
 
 const MACHINE_FIELDS = {

@@ -10,7 +10,6 @@ import { type Holder, Holders, MAX_LEASE_MS } from './holders.ts'
 import { Lease } from './lease.ts'
 import { compareRosters, Ledger } from './ledger.ts'
 import {
-  isPlausible,
   type Answer,
   type LedgerState,
   QUORUM_TAGS,
@@ -26,6 +25,7 @@ import { type KnownPeer, Peer, Peers } from './peers.ts'
 import { Proposer } from './proposer.ts'
 import { isMajority } from './roster.ts'
 import { Round } from './round.ts'
+import { isPlausible } from './validate.ts'
 
 /** The backoff of a round that has not been answered, or whose census has failed, in milliseconds. */
 const RETRY = { minMs: 100, maxMs: 500 } as const
@@ -234,7 +234,7 @@ export class QuorumLayer implements Layer<QuorumMessage> {
   onMessage(from: PeerId, message: QuorumMessage): void {
     const peer = this.peers.byId.get(from)
     if (peer === undefined || peer.isIgnored || this.#own === undefined) return
-    if (!isPlausible(message)) return this.#env.emit({ type: 'rejected' })
+    if (!isPlausible(message, this.#owner.wallClock())) return this.#env.emit({ type: 'rejected' })
     const { status } = message
     const isUpdate = status.version > (peer.status?.version ?? 0)
     this.#owner.onHeard(from, peer.instance)
