@@ -547,6 +547,16 @@ describe('the Keyv store', () => {
     expect(await net.settle(store.get('revoked'))).toBe(1)
   })
 
+  it('keeps namespaces with different lone surrogates apart', async () => {
+    const { net, members } = await start(1)
+    const keyvs = ['a\ud800', 'a\ud801'].map(
+      (namespace) => new Keyv({ store: new KeyvStore(members[0].map), namespace }),
+    )
+    await net.settle(Promise.all(keyvs.map((keyv, i) => keyv.set('k', i))))
+    await net.settle((keyvs[0] as Keyv).clear())
+    expect(await net.settle(Promise.all(keyvs.map((keyv) => keyv.get('k'))))).toEqual([undefined, 1])
+  })
+
   // regression: shared-keyv-store-clears-other-namespace
   it('refuses to clear an adapter that two namespaces share', async () => {
     const { net, members } = await start(1)

@@ -44,7 +44,7 @@ export function markOf(id: string, generation: string = id): string {
 
 /** Returns the prefix of a Keyv namespace. It is escaped, so that no namespace's prefix starts with another's. */
 export function keyvPrefix(namespace: string): string {
-  return `${fitPrefix(encodeURIComponent(namespace))}::`
+  return `${fitPrefix(hasLoneSurrogate(namespace) ? namespace : encodeURIComponent(namespace))}::`
 }
 
 /** Returns what is stored for a value of Keyv. If the key has to be hashed, that includes the key. */
