@@ -170,7 +170,13 @@ async function startCluster(world: World, fuzzer: Fuzzer): Promise<Application[]
   for (let i = 0; i < 2; i++) await work(world, [fuzzer.member, ...honest])
   honest.push(await start('latecomer'))
   const all = [fuzzer.member, ...honest]
+  // A known exit needs no suspicion, so the member first goes silent.
+  const silences = all.flatMap(({ node }) =>
+    (['datagram', 'stream'] as const).map((kind) => world.drop(kind, crashing.node, node)),
+  )
+  await eventually(world, RECOVERY_MS, () => all.some(({ node }) => node.member('crashing')?.status !== 'alive'))
   world.crash(crashing.node)
+  for (const restore of silences) restore()
   const [target, witness] = honest.map(({ node }): HearsayNode => node) as [HearsayNode, HearsayNode]
   const restores = [
     ...all.map(({ node }) => world.drop('datagram', witness, node)),
