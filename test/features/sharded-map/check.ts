@@ -1,6 +1,7 @@
 import type { Check } from '../../verify/check.ts'
 import { reportTotals, seedCheck } from '../../verify/seed-check.ts'
-import { STATES } from './instruments.ts'
+import { instrumented, STATES } from './instruments.ts'
+import { interruptHandover } from './interrupted-handover.ts'
 import { findPlantedBug, PLANTED_BUGS } from './planted-bugs.ts'
 import { runSeed } from './run.ts'
 
@@ -28,8 +29,10 @@ export const mapCheck = (name: string, full: number): Check =>
         report.expect(outcome.failure === undefined, `seed ${seed}: ${outcome.failure}`)
         all.push(outcome)
       }
+      const [failure, scripted] = await instrumented(1, interruptHandover)
+      report.expect(failure === undefined, `an interrupted handover: ${failure}`)
       for (const state of STATES) {
-        const { length } = all.filter(({ states }) => states.includes(state))
+        const { length } = [...all, { states: scripted }].filter(({ states }) => states.includes(state))
         report.figure(state, length, 'runs')
         report.expect(length > 0, `no run has reached "${state}"`)
       }
