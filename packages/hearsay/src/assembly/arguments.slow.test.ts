@@ -669,6 +669,7 @@ const OTHER_METHODS = new Set(
   notifications state notify fail emit validate deliver onRemoteDelta onReplicaGone onClose unconfirmed knownReplicas
   release readyCheck onListener wrapListener closedError untilServing
   peek scan change count encode waitAtMost sleep warn now assertReachable onStopped conclude assertComplete
+  finishClear
   handOver stop updateWeight onClaim onProgress flush owner review beforeWrite topic topics broadcast trace
   remainingKeys onStop describeOverdue reportKeys acquireOrBorrow nextChange runAsHolder onLease runLoader describeWait checkInvariants revoke revocations proofs publicKeys sendTestMessage`.split(
     /\s+/,
