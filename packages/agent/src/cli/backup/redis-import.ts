@@ -180,7 +180,7 @@ class RedisImport {
     if (superseded > 0) {
       const advice = this.#flags.overwrite === true ? '' : ': add --overwrite to copy them anyway, except sessions'
       const cause = 'that the map has changed, or may have deleted since an earlier import'
-      const doubt = this.#flags.force === true ? '' : '; --force adds those of which the map cannot tell'
+      const doubt = this.#flags.force === true ? '' : '; --force adds those whose deletion the map may have forgotten'
       process.stderr.write(`skipped ${plural(superseded, 'key')} ${cause}${advice}${doubt}\n`)
     }
     if (counts.refused > 0) throw new CliError(EXIT.partial, `${plural(counts.refused, 'key')} could not be imported`)

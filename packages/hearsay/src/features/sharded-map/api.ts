@@ -203,7 +203,7 @@ export interface ShardedMapRestoreOptions extends Omit<RestoreOptions, 'fromStor
   /** The name of the map that was backed up. Default: the name of this map. */
   readonly fromMap?: string | undefined
   /**
-   * Also adds the keys of which the map can no longer tell whether it has lost or removed them. That may undo deletions and
+   * Also adds the keys of which the map can no longer determine whether it has lost or removed them. That may undo deletions and
    * logouts. Without it, `restore()` writes the other keys, and rejects with `ERR_REFUSED`. Default: false.
    */
   readonly force?: boolean | undefined

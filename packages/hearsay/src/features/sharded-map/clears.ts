@@ -4,10 +4,12 @@ import type { LocalShard, ReplicatedShards } from './protocol/replicated-shards.
 import { Entry, MAX_KEY_LENGTH, USES } from './protocol/shard-copy.ts'
 import { shardOf } from './protocol/shards.ts'
 
-/** The shard of this key has a receipt for each recent `clear()`, whose key is this text and the call's scope. */
+/** Each recent `clear()` has a receipt, whose key is this text and the call's scope. */
 export const CLEARS_KEY = 'hearsay:cleared '
-/** The shard that has the receipts. */
-export const CLEARS_SHARD: number = shardOf(CLEARS_KEY)
+/** The shard of each of these keys has all receipts, so that they survive the loss of some shards. */
+export const CLEARS_KEYS: readonly string[] = Array.from({ length: 8 }, (_, i) => CLEARS_KEY + i)
+/** The shards of {@link CLEARS_KEYS}. */
+export const CLEARS_SHARDS: ReadonlySet<number> = new Set(CLEARS_KEYS.map(shardOf))
 /** The most scopes that a map remembers. */
 export const MAX_CLEARS = 64
 /** The kinds of keys that an adapter's `clear()` can cover, as bits. A bare count is that of a limiter without a prefix. */
@@ -37,7 +39,7 @@ export function covers({ scope }: Clear, record: MapRecord): boolean {
   return (Number.parseInt(scope.slice(0, 2), 16) & kindOf(record)) !== 0 && record.key.startsWith(scope.slice(2))
 }
 
-/** Lists the calls that {@link CLEARS_SHARD} remembers, latest first. */
+/** Lists the calls that one of {@link CLEARS_SHARDS} remembers, latest first. */
 export function clearsIn(shard: LocalShard): Clear[] {
   const clears: Clear[] = []
   for (const key of shard.keys()) {
@@ -48,7 +50,16 @@ export function clearsIn(shard: LocalShard): Clear[] {
   return clears.sort((a, b) => b.version - a.version)
 }
 
-/** Writes the receipt of a call to {@link CLEARS_SHARD}. Resolves with whether it has committed. */
+/** Merges the lists of several shards: keeps the latest call of each scope, and the latest {@link MAX_CLEARS} of those. */
+export function latestOf(clears: readonly Clear[]): Clear[] {
+  const sorted = clears.toSorted((a, b) => b.version - a.version)
+  return Array.from(Map.groupBy(sorted, ({ scope }) => scope).values(), ([latest]) => latest as Clear).slice(
+    0,
+    MAX_CLEARS,
+  )
+}
+
+/** Writes the receipt of a call to one of {@link CLEARS_SHARDS}. Resolves with whether it has committed. */
 export function recordClear(shards: ReplicatedShards, shard: LocalShard, scope: string): Promise<boolean> {
   const stamp = shards.nextStamp(shard)
   const others = clearsIn(shard).filter((clear) => clear.scope !== scope)

@@ -15,7 +15,7 @@ import {
 import { DEFAULT_TIMEOUT_MS } from '../ring/index.ts'
 import type { ShardedMapRestoreOptions, ShardedMapRestoreResult } from './api.ts'
 import { FORMS, IMPORT_MARK, MAP_BACKUP, type MapRecord } from './backup-records.ts'
-import { CLEARS_KEY } from './clears.ts'
+import { CLEARS_KEYS, latestOf } from './clears.ts'
 import { FULL_ADVICE } from './findings.ts'
 import { MAX_COPIED_BYTES, USES } from './protocol/shard-copy.ts'
 import { shardOf } from './protocol/shards.ts'
@@ -59,7 +59,7 @@ export async function writeMapBackup(
         const limits = { signal, strictSince: options.force === true ? undefined : access.host.now() }
         const route = await access.route(signal)
         const owners = new Owners(subject, route, { signal })
-        const details = [await owners.codec(), ...(await owners.findBaseline(CLEARS_KEY))].join(' ')
+        const details = [await owners.codec(), ...(await owners.findBaseline(CLEARS_KEYS))].join(' ')
         let expectedRecords = 0
         for await (const { count } of scanPages(route, SCANS.size, limits)) expectedRecords += count
         return { expectedRecords, details, pages: readRecords(subject, route, limits) }
@@ -123,8 +123,8 @@ async function restore(
     const problem = `${source.label} has the codec "${escapeForTerminal(writtenCodec)}", but sharded map "${subject.name}" has "${codec}"`
     throw badOption(`${problem}: restore it into a map with the same codec`)
   }
-  const receipt = isImport ? `hearsay:restored ${written.slice(0, 100)}` : CLEARS_KEY
-  if (written !== '') await run(() => owners.findBaseline(receipt, seenClears.map(Number)))
+  const receipts = isImport ? [`hearsay:restored ${written.slice(0, 100)}`] : CLEARS_KEYS
+  if (written !== '') await run(() => owners.findBaseline(receipts, seenClears.map(Number)))
   const totals = { restored: 0, deleted: 0, skipped: 0, superseded: 0 }
   let tooMany = 0
   let uncertain = 0
@@ -145,7 +145,7 @@ async function restore(
   if (tooMany + uncertain === 0) return { ...totals, createdAt }
   if (tooMany === 0) {
     const done = `sharded map "${subject.name}" ${options.dryRun === true ? 'would restore' : 'has restored'} ${plural(totals.restored, 'key')}`
-    const problem = `cannot tell whether ${uncertain} more were lost or deleted, because it has removed too many keys, was cleared, or cannot reach some members`
+    const problem = `cannot determine whether ${uncertain} more were lost or deleted, because it has removed too many keys, was cleared, or cannot reach some members`
     const advice = 'to add them, which may undo some deletions and logouts, run this again with force (--force)'
     throw new HearsayError('ERR_REFUSED', `${done}, but ${problem}: ${advice}`)
   }
@@ -188,6 +188,8 @@ class Owners {
   readonly #route: ScanRoute
   readonly #options: ShardedMapRestoreOptions
   readonly #createdAt: number
+  /** The baselines with which the owners have answered receipts. */
+  readonly #answers: Baseline[] = []
   #baseline: Baseline | undefined
 
   constructor(subject: Subject, route: ScanRoute, options: ShardedMapRestoreOptions, createdAt = 0) {
@@ -207,22 +209,15 @@ class Owners {
   }
 
   /**
-   * Asks the owner of a receipt's key for the baseline of later requests. Returns the versions of its calls of `clear()`.
+   * Asks the owners of some receipts for the baseline of later requests. Returns the versions of their calls of `clear()`.
    * @param seen - The versions of the calls to leave out.
    */
-  async findBaseline(key: string, seen: readonly number[] = []): Promise<number[]> {
-    const receipt = {
-      key,
-      form: FORMS.receipt,
-      value: NOTHING,
-      use: USES.kept,
-      expiresAt: Infinity,
-      version: 0,
-      origin: 0,
-    }
-    await this.deliver([receipt])
-    const { since = 1, clears = [] } = this.#baseline ?? {}
-    this.#baseline = { since, clears: clears.filter(({ version }) => !seen.includes(version)) }
+  async findBaseline(keys: readonly string[], seen: readonly number[] = []): Promise<number[]> {
+    const receipt = { form: FORMS.receipt, value: NOTHING, use: USES.kept, expiresAt: Infinity, version: 0, origin: 0 }
+    await Promise.all(keys.map((key) => this.deliver([{ ...receipt, key }]))) // a response has only one baseline
+    const since = Math.min(...this.#answers.map((answer) => answer.since))
+    const clears = this.#answers.flatMap((answer) => answer.clears)
+    this.#baseline = { since, clears: latestOf(clears.filter(({ version }) => !seen.includes(version))) }
     return clears.map(({ version }) => version)
   }
 
@@ -287,7 +282,7 @@ class Owners {
     if (reader.isAtEnd) return undefined
     const codec = reader.text('a codec').slice(0, 20)
     const baseline = readBaseline(reader)
-    this.#baseline ??= baseline
+    if (baseline !== undefined) this.#answers.push(baseline)
     return { codec, outcomes: reader.rest() }
   }
 }

@@ -90,7 +90,7 @@ class Restorer {
   }
 
   /**
-   * Tells why the map lacks a record's key.
+   * Returns why the map lacks a record's key.
    * @param found - The key's tombstone or expired entry, which a log has yet to get.
    */
   #fateOf(shard: LocalShard, record: MapRecord, found: Entry | undefined): 'removed' | 'lost' | 'uncertain' {
@@ -118,7 +118,7 @@ class Restorer {
 
   /** Finds the baseline. The first import from a source leaves a receipt, whose version is the baseline of later ones. */
   #acknowledge(shard: LocalShard, key: string, found: Entry | undefined): Outcome {
-    if (key === CLEARS_KEY) {
+    if (key.startsWith(CLEARS_KEY)) {
       const ageMs = Math.max(0, this.#request.sentAt - this.#request.createdAt)
       const since = Math.max(1, this.#holder.shards.time - 1000 * (ageMs + 1))
       this.baseline = { since, clears: clearsIn(shard).slice(0, MAX_CLEARS) }

@@ -14,8 +14,8 @@ export const RESTORE_METHOD = 'hearsay.map.restore'
 export const MAX_RECORDS = 512
 
 /**
- * What has become of a record. `retry` means that this member cannot say at the moment, `full` that it has no room, and
- * `uncertain` that it cannot tell whether the key was lost or removed.
+ * The result for a record. `retry` means that this member cannot say at the moment, `full` that it has no room, and
+ * `uncertain` that it cannot determine whether the key was lost or removed.
  */
 export const OUTCOMES = [
   'retry',
@@ -33,7 +33,7 @@ export type Outcome = (typeof OUTCOMES)[number]
 
 /** The point in a map's history after which its removals win against a restore's records. */
 export interface Baseline {
-  /** The map's clock when the backup was taken, as far as wall clocks tell, or when the first import from the same source began. */
+  /** The map's clock when the backup was taken, according to wall clocks, or when the first import from the same source began. */
   readonly since: number
   /** The calls of `clear()` that the backup has not seen. */
   readonly clears: readonly Clear[]

@@ -148,7 +148,7 @@ describe.each(['an older directory', 'an empty directory', 'no directory'])(
       await run((map) => map.delete('key-1'))
       await expect(restore()).rejects.toMatchObject({
         code: 'ERR_REFUSED',
-        message: expect.stringMatching(/restored 198 keys, but cannot tell whether 1 more .* force/),
+        message: expect.stringMatching(/restored 198 keys, but cannot determine whether 1 more .* force/),
       })
       expect(await restore({ force: true })).toMatchObject({ restored: 1, superseded: 1 })
       expect(await run((map) => map.getMany(['key-0', 'key-1']))).toEqual(['saved', undefined])
@@ -157,7 +157,7 @@ describe.each(['an older directory', 'an empty directory', 'no directory'])(
     it('does not guess after more calls of clear() than the map remembers', async () => {
       const { run, restore } = await lose(setAll)
       for (let i = 0; i < 70; i++) await run((map) => map.clear({ prefix: i === 0 ? 'key-' : `tenant-${i}/` }))
-      await expect(restore()).rejects.toThrow('cannot tell whether 200 more')
+      await expect(restore()).rejects.toThrow('cannot determine whether 200 more')
     })
   },
 )
@@ -193,8 +193,23 @@ describe('a restore', () => {
     await net.advance(1000)
     await net.settle(logIn(node.shardedMap('m')) as Promise<unknown>)
     await net.settle(node.shardedMap('m').backup('/m'))
-    await expect(net.settle(copy.restore('/m', { fromMap: 'm' }))).rejects.toThrow('cannot tell whether 200 more')
+    await expect(net.settle(copy.restore('/m', { fromMap: 'm' }))).rejects.toThrow('cannot determine whether 200 more')
     expect(await net.settle(copy.restore('/m', { fromMap: 'm', force: true }))).toMatchObject({ restored: 200 })
+  })
+
+  it.for([0, 1, 2])('undoes no clear() after the keys of member %i are lost', async (index) => {
+    const source = await start(1)
+    await source.net.settle(logIn(source.members[0].map) as Promise<unknown>)
+    const chunks: Uint8Array[] = []
+    await source.net.settle(source.members[0].map.backup((chunk) => chunks.push(chunk)))
+    const { net, members } = await start(3, { backups: 0 })
+    const survivor = members[(index + 1) % 3] as Member
+    await net.advance(60_000)
+    await net.settle(survivor.map.clear())
+    net.crash((members[index] as Member).node)
+    await net.advance(60_000)
+    expect(survivor.warnings).toContain('ERR_KEYS_LOST')
+    expect(await net.settle(survivor.map.restore(() => chunks))).toMatchObject({ restored: 0, superseded: 200 })
   })
 
   it.for(['has exited', 'is cut off'])('without a quorum, knows whether a holder that %s may return', async (fault) => {

@@ -2,7 +2,7 @@ import { ByteReader, HearsayError, type HearsayErrorCode } from 'hearsay-common'
 import type { Placement } from '../../core/placement.ts'
 import { DEFAULT_TIMEOUT_MS, writerFor } from '../ring/index.ts'
 import { RemoteError, type RequestOptions, type RpcApi } from '../rpc/index.ts'
-import { CLEARS_SHARD } from './clears.ts'
+import { CLEARS_SHARDS } from './clears.ts'
 import { MAX_COPIED_BYTES, readKey, USES } from './protocol/shard-copy.ts'
 import { SHARD_COUNT, shardOf } from './protocol/shards.ts'
 import { NOTHING, readTtl, SCAN_METHOD, SCANS } from './wire.ts'
@@ -73,7 +73,7 @@ export async function* scanPages(route: ScanRoute, kind: number, options: ScanOp
   const { signal, timeoutMs = DEFAULT_TIMEOUT_MS } = options
   const remaining: Remaining = new Map()
   for (let id = 0; id < SHARD_COUNT; id++)
-    if (kind !== SCANS.receipt || id === CLEARS_SHARD) remaining.set(id, undefined)
+    if (kind !== SCANS.receipt || CLEARS_SHARDS.has(id)) remaining.set(id, undefined)
   let deadline = route.now() + timeoutMs
   while (remaining.size > 0) {
     if (signal?.aborted === true)

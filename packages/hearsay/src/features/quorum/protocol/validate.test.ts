@@ -30,7 +30,7 @@ describe('a quorum message', () => {
   })
 
   it.for<[string, object, number?]>([
-    ['a cluster that nobody can have founded', { roster: { ...roster, id: 1 }, accepted: undefined }, 1],
+    ['a cluster that no founding can produce', { roster: { ...roster, id: 1 }, accepted: undefined }, 1],
     ['a roster of no cluster', { roster: { ...roster, id: 0 } }, 0],
     ['the ledger of another cluster', {}, id + 1],
     ['a proposal of another cluster', { accepted: { ballot: ballot(2), roster: { ...roster, id: id + 1 } } }],
