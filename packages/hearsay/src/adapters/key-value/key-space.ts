@@ -112,10 +112,7 @@ export class KeySpace {
   async clear(start: string): Promise<void> {
     await this.#forEach(start, (map, name, key) => this.#delete(map, name, key))
     const { prefix, timeoutMs, kinds = KINDS.all } = this.#options
-    const wanted = prefix + start
-    // A key that was hashed has kept only the head of a long prefix.
-    for (const kept of headOf(wanted) === wanted ? [wanted] : [wanted, headOf(wanted) + LONG_KEY_MARK])
-      await this.#map.use((map) => map.finishClear(kinds, { prefix: kept, timeoutMs }))
+    await this.#map.use((map) => map.finishClear(kinds, { prefix: prefix + start, timeoutMs }))
   }
 
   #nameOf(key: string): string {

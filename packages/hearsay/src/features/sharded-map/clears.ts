@@ -1,5 +1,7 @@
+import { encodeUtf8 } from 'hearsay-common'
 import type { MapRecord } from './backup-records.ts'
 import { prefixOf } from './count.ts'
+import { digestOf } from './protocol/removals.ts'
 import type { LocalShard, ReplicatedShards } from './protocol/replicated-shards.ts'
 import { Entry, MAX_KEY_LENGTH, USES } from './protocol/shard-copy.ts'
 import { shardOf } from './protocol/shards.ts'
@@ -22,9 +24,9 @@ export interface Clear {
   readonly version: number
 }
 
-/** Names the keys that have a prefix and one of some {@link KINDS}. A very long prefix is cut. */
+/** Names the keys that have a prefix and one of some {@link KINDS}. A prefix can have any length, so it is hashed. */
 export function scopeOf(kinds: number, prefix: string): string {
-  return (kinds.toString(16).padStart(2, '0') + prefix).slice(0, MAX_KEY_LENGTH - CLEARS_KEY.length).toWellFormed()
+  return `${kinds} ${prefix.length} ${digestOf(encodeUtf8(prefix))}`
 }
 
 /** Returns one of {@link KINDS}. */
@@ -34,9 +36,10 @@ export function kindOf({ key, use }: Pick<MapRecord, 'key' | 'use'>): number {
   return use === USES.kept ? KINDS.plain : KINDS.evictable
 }
 
-/** Returns whether a call would have deleted a record's key. */
-export function covers({ scope }: Clear, record: MapRecord): boolean {
-  return (Number.parseInt(scope.slice(0, 2), 16) & kindOf(record)) !== 0 && record.key.startsWith(scope.slice(2))
+/** Returns whether a call would have deleted a key of one of {@link KINDS}. */
+export function covers({ scope }: Clear, kind: number, key: string): boolean {
+  const [kinds = 0, length = 0] = scope.split(' ', 2).map(Number)
+  return (kinds & kind) !== 0 && scopeOf(kinds, key.slice(0, length)) === scope
 }
 
 /** Lists the calls that one of {@link CLEARS_SHARDS} remembers, latest first. */

@@ -2,7 +2,7 @@ import { encodeUtf8, isUint8Array, sameBytes } from 'hearsay-common'
 import { decodeText, encodeValue } from '../../plugin-api/codec.ts'
 import { writerFor } from '../ring/index.ts'
 import { FORMS, type MapRecord } from './backup-records.ts'
-import { CLEARS_KEY, clearsIn, covers, MAX_CLEARS } from './clears.ts'
+import { CLEARS_KEY, clearsIn, covers, kindOf, MAX_CLEARS } from './clears.ts'
 import type { Holder } from './holder.ts'
 import type { MapService } from './map-service.ts'
 import { checkRoom } from './memory.ts'
@@ -12,6 +12,7 @@ import { type Dot, Entry, sizeOf, USES } from './protocol/shard-copy.ts'
 import { shardOf } from './protocol/shards.ts'
 import { type Baseline, OUTCOMES, type Outcome, type RestoreRequest, writeBaseline } from './restore-wire.ts'
 import type { SignInRole } from './sign-ins.ts'
+import { LONG_KEY_MARK } from './stored-forms.ts'
 import { MAX_TTL_MS, MIN_TOMBSTONE_MS, NOTHING, REUSE_MARK } from './wire.ts'
 
 /** Builds a key's new entry. Undefined removes the key. */
@@ -103,7 +104,10 @@ class Restorer {
     // An import's source may have renewed a key whose copy has expired here, so only deletions count.
     if (version === 0)
       return deletedAt > 0 ? 'removed' : (deletions?.horizon ?? 0) < baseline.since ? 'lost' : 'uncertain'
-    const clears = baseline.clears.filter((clear) => covers(clear, record)).map((clear) => clear.version)
+    const names = [key, ...this.#unhashedKeyOf(record)]
+    const clears = baseline.clears
+      .filter((clear) => names.some((name) => covers(clear, kindOf(record), name)))
+      .map((clear) => clear.version)
     const removedAt = Math.max(deletedAt, expiries?.versionOf(key) ?? 0, found?.version ?? 0, ...clears)
     const forgottenClear = baseline.clears[MAX_CLEARS - 1]?.version ?? 0
     const horizon = Math.max(deletions?.horizon ?? 0, expiries?.horizon ?? 0, forgottenClear)
@@ -114,6 +118,12 @@ class Restorer {
     // Only wall clocks order two histories, and a wrong one must not bring a key back.
     if (removedAt + horizon === 0) return 'lost'
     return removedAt >= baseline.since ? 'removed' : 'uncertain'
+  }
+
+  /** An adapter that has to hash a key stores the original before the value. */
+  #unhashedKeyOf({ key, value }: MapRecord): string[] {
+    const stored = key.includes(LONG_KEY_MARK) ? this.#service.decode(value) : undefined
+    return Array.isArray(stored) && typeof stored[0] === 'string' ? [stored[0]] : []
   }
 
   /** Finds the baseline. The first import from a source leaves a receipt, whose version is the baseline of later ones. */

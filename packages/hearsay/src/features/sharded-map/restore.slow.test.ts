@@ -127,11 +127,14 @@ describe.each(['an older directory', 'an empty directory', 'no directory'])(
       expect(keys.filter((_, i) => values[i] === undefined).sort()).toEqual(cleared)
     })
 
-    it('undoes no clear() of keys whose prefix was hashed with them', async () => {
-      const driver = (map: Map) => hearsayDriver(map, { base: `key-${'x'.repeat(1500)}` })
-      const { run, restore } = await lose((map) => driver(map).setItem('k', 'v'))
-      await run((map) => driver(map).clear())
-      expect(await restore()).toMatchObject({ restored: 0, superseded: 1 })
+    it('leaves out just the cleared keys if their prefix was hashed with them', async () => {
+      const driver = (map: Map, end: string) => hearsayDriver(map, { base: `key-${'x'.repeat(1500)}${end}` })
+      const { run, restore } = await lose((map) =>
+        Promise.all(['a', 'b'].map((end) => driver(map, end).setItem('k', 'v'))),
+      )
+      await run((map) => driver(map, 'a').clear())
+      expect(await restore()).toMatchObject({ restored: 1, superseded: 1 })
+      expect(await run((map) => driver(map, 'b').getItem('k'))).toBe('v')
     })
 
     it('is not hindered by what the map has removed before the backup', async () => {
