@@ -3,7 +3,6 @@ import type { Ballot } from '../../../core/ports.ts'
 import type { Attendance } from './attendance.ts'
 import type { QuorumContext } from './context.ts'
 import type { Authority, Grounds, Order } from './grounds.ts'
-import type { Lease } from './lease.ts'
 import { compareBallots, type Ledger } from './ledger.ts'
 import { isDiskless } from './machine-records.ts'
 import { type Description, ROLES, UNFITNESS } from './messages.ts'
@@ -44,7 +43,6 @@ export type ProposerPhase = 'idle' | 'preparing' | 'accepting'
 
 /** The parts of the protocol on which a {@link Proposer} bases its decisions. */
 export interface Advisers {
-  readonly lease: Lease
   readonly attendance: Attendance
   readonly grounds: Grounds
 }
@@ -80,10 +78,13 @@ export class Proposer {
     return this.#dueAt
   }
 
-  /** Whether the current attempt needs an answer from every live member. */
-  get needsAll(): boolean {
-    if (this.#attempt === undefined) return false
-    return this.order !== undefined || this.#authorityOf(this.#advisers.attendance.present) !== 'quorum'
+  /** The live members whose answers the current attempt needs, whether or not they vote. */
+  get awaited(): Peer[] {
+    const { live } = this.#context.peers
+    if (this.#attempt === undefined) return []
+    const isForced = this.order !== undefined || this.#authorityOf(this.#advisers.attendance.present) !== 'quorum'
+    const holders = this.#awaitedHolders
+    return live.filter(({ instance }) => isForced || holders.has(instance))
   }
 
   /** The machines that should vote. */
@@ -130,6 +131,7 @@ export class Proposer {
     if (!this.#isCurrent(attempt) || !round.isFull || round.number < attempt.fromRound) return false
     const authority = this.#authorityOf(round.machines(this.#context.self().machine.id))
     if (authority === undefined || !this.#isStored(round, authority)) return false
+    if (authority === 'quorum' && !this.#awaitedHolders.isSubsetOf(round.responders)) return false
     if (attempt.proposal === undefined) return this.#propose(attempt, authority, nextRound)
     // A roster that was chosen on better grounds may keep copies that this group must give up.
     const isCovered = !isSuccession(authority) || [authority, 'loss'].includes(attempt.proposal.authority)
@@ -139,18 +141,25 @@ export class Proposer {
   }
 
   get #isWanted(): boolean {
-    const { ledger } = this.#context
-    const { lease, attendance, grounds } = this.#advisers
+    const { ledger, peers } = this.#context
     if (this.#context.self().role !== ROLES.member) return false
-    const { present } = attendance
-    const authority = this.#authorityOf(present)
+    const authority = this.#authorityOf(this.#advisers.attendance.present)
     if (authority === undefined) return false
     if (authority !== 'quorum' || ledger.accepted !== undefined) return true
-    // A member that misses this change must first lose its lease. Otherwise it could take a later exit for one in time.
-    const awaitsCensus = lease.state !== 'none' && !lease.knowsAllHolders && grounds.isMajority(present)
-    if (awaitsCensus && this.#attempt === undefined && ledger.roster.voters.some(isDiskless)) return false
     const { desired } = this
-    return desired.length > 0 && !hasVoters(ledger.roster, desired)
+    if (desired.length === 0 || hasVoters(ledger.roster, desired)) return false
+    return this.#awaitedHolders.values().every((instance) => peers.isLive(instance))
+  }
+
+  /**
+   * The other processes that must hear of a change, or lose their lease first. One that missed it could see the former
+   * voters exit in time, and succeed them. The exit of a disk proves nothing, so a roster of disks waits for no process.
+   */
+  get #awaitedHolders(): Set<number> {
+    const { ledger, owner } = this.#context
+    if (!ledger.roster.voters.some(isDiskless)) return new Set()
+    const others = ledger.holders.all.filter(({ instance, hasExited }) => instance !== owner.instance && !hasExited)
+    return new Set(others.filter(({ remainingMs }) => remainingMs > 0).map(({ instance }) => instance))
   }
 
   #authorityOf(machines: ReadonlySet<number>): Authority | undefined {

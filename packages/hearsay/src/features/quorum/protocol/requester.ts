@@ -226,7 +226,7 @@ export class Requester {
     const isRenewal = !round.isFull && !isRetry
     const max = isRenewal ? needed : asked.length
     while (asked.length > max) asked.splice(owner.instance % asked.length, 1)
-    const targets = new Set<Peer>(proposer.needsAll ? peers.live : [])
+    const targets = new Set<Peer>(proposer.awaited)
     for (const processes of asked) {
       const fastest = processes.find(({ instance, status }) => instance === this.#preferred.get(status.machine.id))
       const chosen = fastest ?? processes[owner.instance % processes.length]
