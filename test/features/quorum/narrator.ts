@@ -51,7 +51,7 @@ export class Narrator {
     const facts = this.#factsOf(layer)
     const own = ['process', 'lease', 'roster', 'grounds'].map((subject) => `${subject} ${facts.get(subject)}`)
     const machines = layer.ledger.machines.sorted.map(({ id }) => this.#describeMachine(layer, id))
-    const lacks = facts.get('grounds') === 'none' ? [`lacks ${layer.grounds.lackingMachines} to regrow`] : []
+    const lacks = facts.get('grounds') === 'none' ? [`lacks ${layer.regrowth.lackingMachines} to regrow`] : []
     return [`${name}: ${[...own, ...lacks].join('; ')}`, `${' '.repeat(name.length)}  machines: ${machines.join('; ')}`]
   }
 

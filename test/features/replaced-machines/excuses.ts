@@ -3,7 +3,6 @@ export const EXCUSES = {
   destroyed: 'every copy was destroyed',
   stopped: 'the last copy was stopped during a fault',
   givenUp: 'the last copy was on a machine that may be given up',
-  hidden: 'the last copy was on a hung machine that no new one could find',
   bypassed: 'the last copy was away while others served',
   missingQuorum: 'the missing voters may have served',
   unreported: 'no member was left to report a loss',

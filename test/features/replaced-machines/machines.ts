@@ -134,7 +134,6 @@ export class Machines {
     }
     const isMissed = !isAwake(machine) || this.isLeftOut(machine)
     if (isMissed && this.#isOverdue(machine)) return EXCUSES.givenUp
-    if (this.#isHidden(machine)) return EXCUSES.hidden
     return this.#mayHaveBeenOutvoted(machine) ? EXCUSES.missingQuorum : undefined
   }
 
@@ -177,20 +176,6 @@ export class Machines {
 
   #lacksQuorum(machine: Machine): boolean {
     return machine.roster.voters.length > 0 && machine.quorateAt < this.#now
-  }
-
-  /** Returns whether a machine hangs, and only newcomers run, whose DNS omits it. They see a first start. */
-  #isHidden(machine: Machine): boolean {
-    const { isHung, instance } = latestOn(machine)
-    const awake = this.all.flatMap(awakeOn)
-    const isNewcomer = ({ disk, startedAt }: AppProcess): boolean =>
-      startedAt > machine.silentSince &&
-      !this.#platform.datacenter.processes.some(
-        (one) => disk !== undefined && one.disk === disk && one.startedAt < startedAt,
-      )
-    const cannotFind = (process: AppProcess): boolean =>
-      this.#platform.lookUp(process.instance)?.includes(instance.ip) === false
-    return isHung && awake.length > 0 && awake.every((process) => isNewcomer(process) && cannotFind(process))
   }
 
   /** Returns whether a machine has been silent for long enough. A disk must also be missing from DNS. */

@@ -1,5 +1,6 @@
 import { Attendance } from '../../../packages/hearsay/src/features/quorum/protocol/attendance.ts'
 import { Grounds } from '../../../packages/hearsay/src/features/quorum/protocol/grounds.ts'
+import { Regrowth } from '../../../packages/hearsay/src/features/quorum/protocol/regrowth.ts'
 import { wrap } from '../sharded-map/instruments.ts'
 
 /** A bug, and how the failure that reveals it starts. */
@@ -14,9 +15,9 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
   'a group that goes on without replacements': {
     verdict: /^not linearizable/,
     plant() {
-      const { lackingMachines } = Object.getOwnPropertyDescriptors(Grounds.prototype)
-      Object.defineProperty(Grounds.prototype, 'lackingMachines', { get: () => 0 })
-      return () => void Object.defineProperties(Grounds.prototype, { lackingMachines })
+      const { lackingMachines } = Object.getOwnPropertyDescriptors(Regrowth.prototype)
+      Object.defineProperty(Regrowth.prototype, 'lackingMachines', { get: () => 0 })
+      return () => void Object.defineProperties(Regrowth.prototype, { lackingMachines })
     },
   },
   'a group that gives up its current copies': {

@@ -74,6 +74,8 @@ export interface Socket {
 
 /** Receives the events of a {@link Socket}. */
 export interface SocketListener {
+  /** The peer's kernel has accepted an outbound socket. A host without TLS need not call it, because `onConnect` follows. */
+  onAccepted?(): void
   /** An outbound socket has become writable. With TLS, the peer's certificate has been verified. */
   onConnect(): void
   onData(chunk: Uint8Array): void

@@ -120,6 +120,8 @@ export class SocketNetwork implements Network {
         () => raw.destroy(),
       )
     })
+    if (listener.onAccepted !== undefined)
+      raw.prependOnceListener('connect', () => this.#driver.handleInput(() => listener.onAccepted?.()))
     const socket = new TcpSocket(raw)
     socket.listen(listener, this.#driver)
     return socket

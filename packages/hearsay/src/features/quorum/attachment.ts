@@ -2,7 +2,8 @@ import { errorMessage } from 'hearsay-common'
 import type { Context } from '../../plugin-api/context.ts'
 import { type DataDirectory, dataDirectory } from '../../plugin-api/data-directory.ts'
 import { awaitsCluster } from '../../plugin-api/durable-folder.ts'
-import { OLDER_PROCESS, type Problem } from './describe.ts'
+import { MAY_BE_COPY, OLDER_PROCESS, type Problem } from './describe.ts'
+import { awaitOriginal, isMovedSoleVoter } from './moved-voter.ts'
 import type { LedgerState } from './protocol/messages.ts'
 import type { QuorumLayer } from './protocol/quorum-layer.ts'
 import { type Machine, STORAGES } from './protocol/roster.ts'
@@ -17,7 +18,7 @@ const STATUS_TIMEOUT_MS = 5000
  * How far a process has come in taking its machine's place.
  *
  * - `reading`: it reads the identity and the votes in its directory, or sets those of a copy aside.
- * - `waiting`: processes of an older version still use the votes.
+ * - `waiting`: processes of an older version still use the votes, or a seed may be the original of this directory.
  * - `checking`: it votes, and finds out whether a live member has its identity.
  * - `open`: it may use the maps in its directory.
  * - `failed`: it cannot vote.
@@ -137,6 +138,9 @@ export class Attachment {
       this.#files = new VoteFiles(host.files, this.#data, settings.dataDir, Number.parseInt(node.instance, 16), run)
       await this.#awaitOlderProcesses(this.#files)
       stored = await this.#files.load(identity.id)
+      if (settings.join.length > 0 && isMovedSoleVoter(this.machine, stored)) {
+        await awaitOriginal(context, this.machine.host, () => this.#wait(MAY_BE_COPY))
+      }
     }
     if (node.isClosed) return
     this.state = this.#files === undefined ? 'open' : 'checking'
@@ -150,13 +154,17 @@ export class Attachment {
   async #awaitOlderProcesses(files: VoteFiles): Promise<void> {
     const { host, node } = this.#context
     while (!node.isClosed && files.hasOnlyOlderVotes() && (await this.#data.hasOlderProcesses())) {
-      if (this.state !== 'waiting') {
-        this.state = 'waiting'
-        this.problem = OLDER_PROCESS
-        this.#owner.onChange()
-      }
+      this.#wait(OLDER_PROCESS)
       await new Promise<void>((resolve) => host.schedule(POLL_MS, resolve))
     }
+  }
+
+  /** From `reading` to `waiting`. */
+  #wait(problem: Problem): void {
+    if (this.problem === problem) return
+    this.state = 'waiting'
+    this.problem = problem
+    this.#owner.onChange()
   }
 
   /** From `checking` to `reading`. @param original - The name of the member whose directory was copied. */

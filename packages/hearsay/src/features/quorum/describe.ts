@@ -56,12 +56,12 @@ export function describeMissing(layer: QuorumLayer, voters: readonly QuorumVoter
 }
 
 /** Says what the node waits for, if replacements can take the missing voters' place. */
-function describeRegrowth({ ledger, attendance, grounds }: QuorumLayer): string[] {
+function describeRegrowth({ ledger, attendance, regrowth }: QuorumLayer): string[] {
   const { present } = attendance
   const missing = ledger.voters.filter(({ id }) => !present.has(id))
   const disks = missing.filter((voter) => !isDiskless(voter))
   if (missing.length === 0 || disks.some(({ id }) => ledger.machines.get(id)?.isListed !== true)) return []
-  const { lackingMachines } = grounds
+  const { lackingMachines } = regrowth
   const conditions = [
     disks.length > 0 ? 'they have been silent for 5 minutes' : 'they have been silent for a minute',
     ...(disks.length > 0 ? ['the join name lists only running members'] : []),
@@ -130,4 +130,11 @@ export const OLDER_PROCESS: Problem = {
   code: 'ERR_NO_QUORUM',
   message: 'this node has no quorum, because processes of an older version of hearsay still use its data directory',
   advice: 'stop them, and this one takes their place',
+}
+
+/** Explains why a sole voter at a new address does not serve yet. */
+export const MAY_BE_COPY: Problem = {
+  code: 'ERR_NO_QUORUM',
+  message: 'this node has no quorum, because its data directory may be a copy of that of a seed which has not answered',
+  advice: 'resume or stop that seed, or repair DNS; otherwise this node serves its stored keys after a minute',
 }

@@ -73,10 +73,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     this.#context = context
     this.#waiters = new Waiters(host)
     this.#outage = new Outage(context, () => this.#onOutage())
-    this.#listing = new Listing(
-      context,
-      () => this.#layer.attendance.longestListedSilenceMs >= GIVE_UP_MS.disk - 2 * OUTAGE_MS,
-    )
+    this.#listing = new Listing(context, () => this.#mayNeedListing)
     this.#mounted = context.mount(
       QUORUM_PROTOCOL,
       (env, peers) =>
@@ -340,6 +337,13 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     await wait(() => this.#layer.isHeard, DEPARTURE.goodbyeMs)
   }
 
+  /** Whether a verdict that DNS can veto is nearly due. */
+  get #mayNeedListing(): boolean {
+    const { attendance, phase, regrowth } = this.#layer
+    if (phase === 'detached') return false
+    return Math.max(attendance.longestListedSilenceMs, regrowth.grownForMs) >= GIVE_UP_MS.disk - 2 * OUTAGE_MS
+  }
+
   get #hasHeardAll(): boolean {
     return this.#hasJoined && this.#unheard.list(this.#machine).length === 0
   }
@@ -458,12 +462,11 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     const { ledger, lease } = this.#layer
     if (lease.remainingMs > 0 && !this.#hasJoined && !this.#hadQuorum) {
       // The voters have a quorum, so no seed is needed. A running cluster that has gone on without this machine gets a moment
-      // to find it first. A sole voter at a new address may be a copy, so it waits out a pause of its original.
-      const { swim } = this.#context.settings
-      const [first, second] = ledger.roster.voters
-      const mayBeCopy = second === undefined && first?.id === this.machine && first.host !== this.#machine.host
-      const delayMs = mayBeCopy ? graceOf(swim) : swim.probeIntervalMs
-      host.schedule(delayMs, () => node.isClosed || membership.seeding.stopWaiting())
+      // to find it first.
+      host.schedule(
+        this.#context.settings.swim.probeIntervalMs,
+        () => node.isClosed || membership.seeding.stopWaiting(),
+      )
     }
     this.#hadQuorum ||= lease.remainingMs > 0
     this.gaps.onChange(this.machine, host.elapsed())

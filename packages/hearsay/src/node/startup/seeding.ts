@@ -19,6 +19,8 @@ export interface Seeding {
   unanswered(mayHaveDisks: boolean): string[]
   /** Returns the addresses of the silent seeds. It is undefined if a lookup has failed, or a seed has refused the key. */
   silent(): string[] | undefined
+  /** Resolves with whether a seed has not answered, although a process listens at its address. */
+  hangs(address: string): Promise<boolean>
   /** Resolves the entries of the option `join` again. */
   lookUp(): void
   onLookup(listener: (lookup: SeedLookup) => void): void

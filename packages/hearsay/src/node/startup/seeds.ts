@@ -16,6 +16,7 @@ import { instanceIn } from '../metadata.ts'
 import type { Mounted } from '../plugin.ts'
 import { DEFAULT_PORT, type NodeSettings } from '../settings.ts'
 import type { ClusterId } from './cluster-id.ts'
+import { HungSeeds, isListening } from './hung-seeds.ts'
 import { graceOf, type Outcome, type StartupEnv } from './protocol/env.ts'
 import { MAX_ADDRESSES } from './protocol/seed-watcher.ts'
 import { mayHideCluster, Startup } from './protocol/startup.ts'
@@ -77,6 +78,8 @@ export class Seeds implements Seeding {
   readonly #resolve = { ready(): void {}, tried(): void {} }
   /** The lookups in progress. Overlapping rounds share them. */
   readonly #lookups = new Map<string, Promise<unknown>>()
+  /** One for each entry of the option `join`. */
+  readonly #hung: readonly HungSeeds[]
   readonly #listeners = {
     lookup: [] as ((lookup: SeedLookup) => void)[],
     outcome: [] as (() => void)[],
@@ -96,6 +99,7 @@ export class Seeds implements Seeding {
     this.#host = host
     this.#isUdpBlocked = !host.network.hasDatagrams
     this.sources = settings.join.map((seed) => host.seedSource(seed, DEFAULT_PORT) ?? fixedSeed(seed))
+    this.#hung = settings.join.map(() => new HungSeeds(host, (address) => this.hangs(address)))
     this.ready = new Promise((resolve) => (this.#resolve.ready = resolve))
     this.tried = new Promise((resolve) => (this.#resolve.tried = resolve))
     this.#listen()
@@ -185,6 +189,12 @@ export class Seeds implements Seeding {
     const isSilent = ({ address, status }: Outcome): boolean =>
       status !== 'locked' && this.#peerAt(address) !== undefined
     return hiding?.every(isSilent) === true ? hiding.map(({ address }) => address) : undefined
+  }
+
+  async hangs(address: string): Promise<boolean> {
+    const status = this.#startup?.seeds.outcomes.find((outcome) => outcome.address === address)?.status
+    const isUnanswered = status === 'silent' || status === 'pending'
+    return isUnanswered && !this.#isStopped && (await isListening(this.#host, this.#peerAt(address) as PeerId))
   }
 
   lookUp(): void {
@@ -391,7 +401,10 @@ export class Seeds implements Seeding {
     const addresses = (await Promise.all(hosts.slice(0, MAX_ADDRESSES).map(resolve))).flat()
     if (addresses.length + failures.length === 0 && source.announce === undefined)
       failures.push({ address: text, status: 'absent', reason: 'found no address' })
-    startup.seeds.onLookup(seed, { addresses, failures })
+    const hasFailed = failures.some(({ status }) => status === 'silent')
+    const hung = (hasFailed ? undefined : await this.#hung[seed]?.retain(addresses)) ?? []
+    if (hung.length > 0) startup.seeds.onAddresses(hung, purpose)
+    startup.seeds.onLookup(seed, { addresses: [...addresses, ...hung], failures })
     for (const listener of this.#listeners.outcome) listener()
     // A source that announces its members lists only those that it can reach.
     if (failures.length > 0 || addresses.length >= MAX_ADDRESSES || source.announce !== undefined) return

@@ -2,6 +2,7 @@ import type { Attendance } from './attendance.ts'
 import type { QuorumContext } from './context.ts'
 import type { Lease } from './lease.ts'
 import { isDiskless, PRESENCES } from './machine-records.ts'
+import type { Regrowth } from './regrowth.ts'
 import { isMajority, type Roster, STORAGES, tieBreakerOf, type Voter } from './roster.ts'
 
 /**
@@ -23,11 +24,13 @@ export class Grounds {
   readonly #context: QuorumContext
   readonly #lease: Lease
   readonly #attendance: Attendance
+  readonly #regrowth: Regrowth
 
-  constructor(context: QuorumContext, lease: Lease, attendance: Attendance) {
+  constructor(context: QuorumContext, lease: Lease, attendance: Attendance, regrowth: Regrowth) {
     this.#context = context
     this.#lease = lease
     this.#attendance = attendance
+    this.#regrowth = regrowth
   }
 
   /** Whether this process may count its own machine as a quorum, because the other voter knows of the process. */
@@ -48,19 +51,6 @@ export class Grounds {
   get mayBeOutdated(): boolean {
     const { present } = this.#attendance
     return this.#lease.remainingMs <= 0 && !this.isMajority(present) && this.#mayHaveServed(present)
-  }
-
-  /** How many more machines this group needs before it can take the missing voters' place. */
-  get lackingMachines(): number {
-    const { ledger } = this.#context
-    const active = ledger.machines.remaining.filter((one) => one.presence === PRESENCES.active && one.witness === '')
-    // An accepted forced roster has the very replacements that are being counted.
-    const isForcing = (ledger.accepted?.roster.floor ?? 0) > ledger.roster.floor
-    const voters = isForcing ? ledger.roster.voters : ledger.voters
-    const agreed = new Set([...active, ...voters.filter(({ isWitness }) => !isWitness)].map(({ id }) => id))
-    // A machine that merely returns replaces nothing. Otherwise, partitions alone could make a group regrow.
-    const counts = (id: number): boolean => agreed.has(id) || ledger.machines.get(id) === undefined
-    return Math.max(0, agreed.size - [...this.#attendance.serving].filter(counts).length)
   }
 
   /**
@@ -107,7 +97,7 @@ export class Grounds {
     const hasEnded = (voter: Voter): boolean => this.#hasExitedInTime(voter) || attendance.hasVanished(voter)
     const cannotServe = !this.#mayHaveServed(attendance.present)
     const isOver = (voter: Voter): boolean => hasEnded(voter) || (cannotServe && attendance.hasExited(voter))
-    return this.lackingMachines === 0 && missing.every(isOver)
+    return this.#regrowth.isComplete && missing.every(isOver)
   }
 
   #mayGoOnAlone(machines: ReadonlySet<number>, hasBegun: boolean): boolean {

@@ -14,7 +14,7 @@ import { type Holder, Holders } from './holders.ts'
 import { reviewKinship, withoutTwinExits } from './kinship.ts'
 import { Lease } from './lease.ts'
 import { Ledger } from './ledger.ts'
-import { isDiskless } from './machine-records.ts'
+import { isDiskless, PRESENCES } from './machine-records.ts'
 import {
   type Answer,
   type Description,
@@ -30,6 +30,7 @@ import {
 } from './messages.ts'
 import { type KnownPeer, Peer, Peers } from './peers.ts'
 import { Proposer } from './proposer.ts'
+import { Regrowth } from './regrowth.ts'
 import { type Need, Requester } from './requester.ts'
 import { Silences } from './silences.ts'
 import { isPlausible } from './validate.ts'
@@ -62,6 +63,7 @@ export class QuorumLayer implements Layer<QuorumMessage> {
   readonly peers: Peers
   readonly lease: Lease
   readonly attendance: Attendance
+  readonly regrowth: Regrowth
   readonly grounds: Grounds
   readonly proposer: Proposer
   readonly requester: Requester
@@ -75,7 +77,7 @@ export class QuorumLayer implements Layer<QuorumMessage> {
   #own: OwnStatus | undefined
   /** The request that ends this process's lease for good. It is set exactly in the phase `retired`. */
   #farewell: Holder | undefined
-  /** The live peer on whose directory's copy this process runs. */
+  /** The peer on whose directory's copy this process runs. Once the copied maps are open, it is never cleared. */
   #original: KnownPeer | undefined
   /** Whether this process's machine has been a voter while the process ran. It is never cleared. */
   #hasVoted = false
@@ -100,7 +102,8 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     this.#acceptor = new Acceptor(context, (state) => this.#merge(state))
     this.#greeter = new Greeter(context)
     this.attendance = new Attendance(context)
-    this.grounds = new Grounds(context, this.lease, this.attendance)
+    this.regrowth = new Regrowth(context, this.attendance)
+    this.grounds = new Grounds(context, this.lease, this.attendance, this.regrowth)
     const advisers = { lease: this.lease, attendance: this.attendance, grounds: this.grounds }
     this.proposer = new Proposer(context, advisers, members.locationOf(env.self).zone)
     this.requester = new Requester(context, {
@@ -142,7 +145,7 @@ export class QuorumLayer implements Layer<QuorumMessage> {
   }
 
   /**
-   * A live process that keeps this one from serving: it belongs to a cluster that prevails, or it runs on the
+   * A process that keeps this one from serving: it is live and belongs to a cluster that prevails, or it has run on the
    * directory of which this process has a copy.
    */
   get rival(): KnownPeer | undefined {
@@ -355,7 +358,8 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     if (this.#own === undefined) return
     const { ledger, peers } = this
     const ofThisCluster = peers.heard.filter(({ status }) => !peers.isForeign(status))
-    this.#original = reviewKinship(this.#self, ledger.roster.takeover, ofThisCluster)
+    const original = reviewKinship(this.#self, ledger.roster.takeover, ofThisCluster)
+    this.#original = original ?? (this.#own.isOpen ? this.#original : undefined)
   }
 
   /** Merges a peer's ledger, if it has sent one. Returns false if this process must not count the message. */
@@ -433,7 +437,7 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     const { ledger, lease, requester } = this
     if (this.#own === undefined) return
     this.#acceptor.onTick()
-    ledger.holders.sweep((machine) => ledger.mayVote(machine))
+    ledger.holders.sweep((id) => ledger.mayVote(id) || ledger.machines.get(id)?.presence === PRESENCES.active)
     lease.expire()
     this.attendance.updateSilences()
     this.#updateStranded()

@@ -1,0 +1,170 @@
+import { describe, expect, it } from 'vitest'
+import type { MemoryDisk } from '../../../packages/hearsay/src/testing/index.ts'
+import { ALL_SESSIONS, type Machine, SESSIONS, Site } from './cases-site.ts'
+
+/** Resolves with the time that a machine's map takes to become ready, in milliseconds. */
+async function timeToReady({ net }: Site, { map }: Machine): Promise<number> {
+  const startedAt = net.now
+  await net.settle(map.ready({ timeoutMs: 120_000 }), 130_000)
+  return net.now - startedAt
+}
+
+describe('a new container whose only seed does not answer, and is then dropped from DNS', () => {
+  async function startBeside(fault: 'pause' | 'cutPower'): Promise<Site> {
+    const site = await Site.open('container', 1)
+    site.net[fault](site.at(0).node)
+    await site.add()
+    await site.net.advance(3000)
+    site.listed.delete(site.at(0))
+    return site
+  }
+
+  it('waits while the seed hangs, and then has its keys', async () => {
+    const site = await startBeside('pause')
+    const reading = site
+      .at(1)
+      .map.get(SESSIONS[0] as string, { timeoutMs: 5000 })
+      .catch(() => 'failed')
+    await site.net.advance(45_000)
+    expect(await reading).toBe('failed')
+    expect(site.at(1).node.quorum.status().voters).toEqual([])
+    site.net.resume(site.at(0).node)
+    await timeToReady(site, site.at(1))
+    expect(await site.read(site.at(1))).toEqual(ALL_SESSIONS)
+  })
+
+  it('founds a cluster once the seed has hung for a minute', async () => {
+    const site = await startBeside('pause')
+    expect(await timeToReady(site, site.at(1))).toSatisfy((ms: number) => ms > 60_000 && ms < 90_000)
+  })
+
+  it('founds a cluster within seconds if the seed has vanished', async () => {
+    const site = await startBeside('cutPower')
+    expect(await timeToReady(site, site.at(1))).toBeLessThan(12_000)
+  })
+})
+
+describe('the directory of a sole server at a new address', () => {
+  /** Takes an image of the server, and then ends all sessions. */
+  async function takeImage(): Promise<[Site, MemoryDisk]> {
+    const site = await Site.open('disk', 1)
+    const image = site.net.disk(site.at(0).node).clone()
+    await site.net.settle(Promise.all(SESSIONS.map((key) => site.at(0).map.delete(key))))
+    return [site, image]
+  }
+
+  /** Starts the image during a fault of 20 seconds, and expects it to wait, and then to join as a new machine. */
+  async function expectToJoin(site: Site, image: MemoryDisk, repair: () => void): Promise<void> {
+    const copy = await site.add({ disk: image })
+    site.net.setTimeout(repair, 20_000)
+    expect((await site.read(copy)).found).toBe(0)
+    await timeToReady(site, copy)
+    expect(await site.read(copy)).toEqual({ found: 0, errors: 0 })
+    expect(image.list().some((path) => path.includes('/copied-'))).toBe(true)
+  }
+
+  it('serves no old key while its original hangs', async () => {
+    const [site, image] = await takeImage()
+    site.net.pause(site.at(0).node)
+    await expectToJoin(site, image, () => site.net.resume(site.at(0).node))
+  })
+
+  it('serves no old key while DNS fails', async () => {
+    const [site, image] = await takeImage()
+    const { lookUp } = site
+    site.lookUp = () => []
+    await expectToJoin(site, image, () => (site.lookUp = lookUp))
+  })
+
+  it('does not serve again after it has met its original', async () => {
+    const [site, image] = await takeImage()
+    const original = site.at(0)
+    site.lookUp = (asker) => [asker]
+    const copy = await site.add({ disk: image })
+    await timeToReady(site, copy)
+    await site.net.settle(copy.node.join(original.node.address))
+    await site.net.advance(10_000)
+    await site.net.settle(original.node.leave())
+    await site.net.advance(60_000)
+    expect(await site.read(copy)).toEqual({ found: 0, errors: SESSIONS.length })
+    expect(copy.node.findings()).toMatchObject([{ code: 'ERR_FOREIGN_CLUSTER' }])
+  })
+
+  it.for([
+    ['has dropped the old address', false, 2000],
+    ['still lists the old address', true, 7000],
+  ] as const)('serves after a move, if DNS %s', async ([, isListed, withinMs]) => {
+    const site = await Site.open('disk', 1)
+    const former = site.at(0)
+    const disk = site.net.disk(former.node)
+    site.net.cutPower(former.node)
+    if (!isListed) site.listed.delete(former)
+    const moved = await site.add({ disk: disk.clone() })
+    expect(await timeToReady(site, moved)).toBeLessThan(withinMs)
+    expect(await site.read(moved)).toEqual(ALL_SESSIONS)
+  })
+})
+
+describe('a group that stays smaller than it was', () => {
+  /** Three of five machines vanish, and DNS drops them. */
+  async function loseMajority(storage: 'memory' | 'container' | 'disk'): Promise<Site> {
+    const site = await Site.open(storage, 5)
+    for (const victim of site.machines.slice(0, 3)) {
+      site.net.cutPower(victim.node)
+      site.listed.delete(victim)
+    }
+    await site.net.advance(30_000)
+    return site
+  }
+
+  const WAITING = { found: 0, errors: SESSIONS.length }
+
+  it.for(['container', 'disk'] as const)(
+    'serves once it has had a new machine for five minutes: %s',
+    async (storage) => {
+      const site = await loseMajority(storage)
+      await site.add()
+      await site.net.advance(290_000)
+      expect(await site.read(site.at(4))).toEqual(WAITING)
+      await site.net.advance(20_000)
+      expect(await site.read(site.at(4))).toEqual({ found: 0, errors: 0 })
+      expect(site.at(4).losses).toBeGreaterThan(0)
+    },
+  )
+
+  it('waits while DNS lists a missing machine', async () => {
+    const site = await loseMajority('container')
+    site.listed.add(site.at(0))
+    await site.add()
+    await site.net.advance(600_000)
+    expect(await site.read(site.at(4))).toEqual(WAITING)
+  })
+
+  it('takes no restarted process for a new machine', async () => {
+    const site = await loseMajority('memory')
+    site.net.crash(site.at(3).node)
+    await site.net.advance(10_000)
+    await site.restart(site.at(3))
+    await site.net.advance(600_000)
+    expect(await site.read(site.at(4))).toEqual(WAITING)
+  })
+
+  it('takes no restarted process for a new machine, if that process had no vote', async () => {
+    const site = await Site.open('memory', 7)
+    const voters = new Set(
+      site
+        .at(0)
+        .node.quorum.status()
+        .voters.map(({ name }) => name),
+    )
+    const minority = site.machines.filter(({ name }) => !voters.has(name))
+    const [restarted, other] = minority as [Machine, Machine]
+    site.lookUp = (asker) => site.machines.filter((one) => minority.includes(one) === minority.includes(asker))
+    for (const one of site.machines) if (!minority.includes(one)) site.net.cutPower(one.node)
+    await site.net.advance(30_000)
+    site.net.crash(restarted.node)
+    await site.restart(restarted)
+    await site.net.advance(600_000)
+    expect(await site.read(other)).toEqual(WAITING)
+  })
+})
