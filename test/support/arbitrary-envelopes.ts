@@ -288,6 +288,7 @@ export const envelopes: fc.Arbitrary<Envelope> = fc.oneof(
   of(PARTITION_PROTOCOL, PARTITION_TAGS.poll, configurations),
   of(QUORUM_PROTOCOL, QUORUM_TAGS.request, quorumExchange),
   of(QUORUM_PROTOCOL, QUORUM_TAGS.request, { ...quorumExchange, state: ledger, lease: holder }),
+  of(QUORUM_PROTOCOL, QUORUM_TAGS.request, { round: uint, digest: uint, lease: holder }),
   of(QUORUM_PROTOCOL, QUORUM_TAGS.answer, { ...quorumExchange, seen: uint }),
   of(QUORUM_PROTOCOL, QUORUM_TAGS.answer, {
     ...quorumExchange,

@@ -24,7 +24,7 @@ export const ROLES = { idle: 0, client: 1, witness: 2, member: 3 } as const
 /** How unfit a process is to keep its machine a voter: its disk fails, it hands its keys over, or it has done so. */
 export const UNFITNESS = { none: 0, sick: 1, leaving: 2, gone: 3 } as const
 
-/** The sender's description of itself, in every message. */
+/** The sender's description of itself. */
 export interface Status {
   /** Increases with each change. */
   readonly version: number
@@ -66,7 +66,8 @@ export interface LedgerState extends Promises {
 }
 
 interface Exchange {
-  readonly status: Status
+  /** Only a renewal's first try and its answer leave it out, and only if the receiver has confirmed this version. */
+  readonly status?: Status | undefined
   /** The number of the sender's or the receiver's round. It is 0 if the two only exchange their statuses. */
   readonly round: number
   /** The digest of the sender's {@link Promises}. */
@@ -172,19 +173,21 @@ export const LEDGER: Field<LedgerState> = record<LedgerState>({
   silences: list(record<Silence>({ machine: UINT, silentMs: UINT }), MAX_MACHINES + 2 * MAX_VOTERS),
 })
 const EXCHANGE_FIELDS = {
-  status: record<Status>({
-    version: UINT,
-    machine: record<Machine>(MACHINE_FIELDS),
-    group: TEXT,
-    cluster: UINT,
-    branch: UINT,
-    startedAt: UINT,
-    isOpen: FLAG,
-    role: UINT,
-    unfitness: UINT,
-    hasHadLease: FLAG,
-    isStranded: FLAG,
-  }),
+  status: optional(
+    record<Status>({
+      version: UINT,
+      machine: record<Machine>(MACHINE_FIELDS),
+      group: TEXT,
+      cluster: UINT,
+      branch: UINT,
+      startedAt: UINT,
+      isOpen: FLAG,
+      role: UINT,
+      unfitness: UINT,
+      hasHadLease: FLAG,
+      isStranded: FLAG,
+    }),
+  ),
   round: UINT,
   digest: UINT,
   state: optional(LEDGER),

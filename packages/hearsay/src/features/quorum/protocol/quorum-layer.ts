@@ -111,9 +111,9 @@ export class QuorumLayer implements Layer<QuorumMessage> {
       proposer: this.proposer,
       acceptor: this.#acceptor,
       votes: () => this.#votes,
-      send: (targets, { number, lease, isFull }) => {
+      send: (targets, { number, lease, isFull }, isRenewal) => {
         const request = { ...this.#request(isFull), round: number, lease }
-        for (const peer of targets) this.#send(peer, request)
+        for (const peer of targets) this.#send(peer, isRenewal ? withoutKnownStatus(request, peer) : request)
       },
       onDecided: () => this.#greeter.announceRoster(),
       step: () => this.#step(),
@@ -246,14 +246,16 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     const peer = this.peers.byId.get(from)
     if (peer === undefined || peer.isIgnored || this.#own === undefined) return
     if (!isPlausible(message, this.#owner.wallClock())) return this.#env.emit({ type: 'rejected' })
-    const hasNewStatus = message.status.version > (peer.status?.version ?? 0)
+    const status = message.status ?? peer.status
+    if (status === undefined) return // the retry has it
+    const hasNewStatus = status.version > (peer.status?.version ?? 0)
     this.#owner.onHeard(from, peer.instance)
     peer.heardAt = this.#env.now()
-    if (hasNewStatus) this.#onStatus(peer, message.status)
+    if (hasNewStatus) this.#onStatus(peer, status)
     if (message.state !== undefined) peer.takeover = message.state.roster.takeover
-    if (hasNewStatus || message.status.branch !== this.#self.branch) this.#reviewKinship()
+    if (hasNewStatus || status.branch !== this.#self.branch) this.#reviewKinship()
     if (message.tag === QUORUM_TAGS.request) this.#onRequest(peer, message)
-    else this.#onAnswer(peer, message)
+    else this.#onAnswer(peer as KnownPeer, message)
     const isMereRenewal = message.tag === QUORUM_TAGS.request && message.state === undefined && !hasNewStatus
     if (!isMereRenewal) this.#step()
   }
@@ -414,18 +416,20 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     if (this.peers.byId.get(peer.id) !== peer) return
     const isFull = state !== undefined
     const hasSameLedger = digest === ledger.digest
-    this.#send(peer, {
+    const answer: Answer = {
       tag: QUORUM_TAGS.answer,
       status: this.#greeter.publish(),
       round,
       digest: ledger.digest,
       state: isFull || !hasSameLedger ? ledger.state : undefined,
-      seen: status.version,
+      seen: status?.version ?? 0,
       vote: isFull || hasSameLedger ? vote : undefined,
-    })
+    }
+    const isRenewal = status === undefined && hasSameLedger
+    this.#send(peer, isRenewal ? withoutKnownStatus(answer, peer) : answer)
   }
 
-  #onAnswer(peer: Peer, answer: Answer): void {
+  #onAnswer(peer: KnownPeer, answer: Answer): void {
     const isMerged = this.#mergeFrom(peer, answer.state)
     peer.seen = Math.max(peer.seen, answer.seen)
     if (answer.round === 0) this.#greeter.onAnswer(peer, answer, isMerged)
@@ -498,4 +502,9 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     if (summary !== this.#reported) this.#env.emit({ type: 'change' })
     this.#reported = summary
   }
+}
+
+/** A status is most of a renewal's bytes. */
+function withoutKnownStatus(message: QuorumMessage, { seen }: Peer): QuorumMessage {
+  return seen === message.status?.version ? { ...message, status: undefined } : message
 }

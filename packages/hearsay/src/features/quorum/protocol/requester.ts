@@ -6,7 +6,7 @@ import type { Grounds } from './grounds.ts'
 import { type Holder, MAX_LEASE_MS } from './holders.ts'
 import type { Lease } from './lease.ts'
 import { type Answer, ROLES, type Vote } from './messages.ts'
-import type { Peer } from './peers.ts'
+import type { KnownPeer, Peer } from './peers.ts'
 import type { Proposer } from './proposer.ts'
 import { Round } from './round.ts'
 import { Rounds } from './rounds.ts'
@@ -23,7 +23,8 @@ export interface RequesterOwner {
   readonly grounds: Grounds
   /** Returns whether this process's answers count for its machine. */
   votes(): boolean
-  send(targets: Iterable<Peer>, round: Round): void
+  /** @param isRenewal - Whether this is the first try of a round without the ledger. */
+  send(targets: Iterable<Peer>, round: Round, isRenewal: boolean): void
   /** Called when this process has decided a roster. */
   onDecided(): void
   /** Runs the layer's step now. */
@@ -109,14 +110,14 @@ export class Requester {
   }
 
   /** Handles the answer to a round. @param isMerged - Whether this process has merged the answer's ledger. */
-  onAnswer(peer: Peer, { round: number, state, vote, status }: Answer, isMerged: boolean): void {
+  onAnswer(peer: KnownPeer, { round: number, state, vote }: Answer, isMerged: boolean): void {
     const round = this.rounds.open.find((one) => one.number === number)
     if (round === undefined) return
     round.responders.add(peer.instance)
     const hasOtherLedger = !round.isFull && state !== undefined && isMerged
     if (hasOtherLedger) return this.requireFullRound(round.number)
     if (vote === undefined || !isMerged) return
-    const machine = status.machine.id
+    const machine = peer.status.machine.id
     if (!round.machines(this.#machine).has(machine)) this.#preferred.set(machine, peer.instance)
     this.#onVote(round, peer.instance, machine, vote, state?.holders)
   }
@@ -232,7 +233,7 @@ export class Requester {
       const chosen = fastest ?? processes[owner.instance % processes.length]
       for (const peer of processes) if (isRetry || peer === chosen) targets.add(peer)
     }
-    this.#layer.send(targets, round)
+    this.#layer.send(targets, round, isRenewal)
   }
 
   #onVote(round: Round, instance: number, machine: number, vote: Vote, holders: readonly Holder[] | undefined): void {

@@ -47,6 +47,11 @@ describe('a quorum message', () => {
     expect(accepts(changes, cluster)).toBe(false)
   })
 
+  it('is accepted without a status only if it has no ledger', () => {
+    expect(isPlausible({} as QuorumMessage, WALL_MS)).toBe(true)
+    expect(isPlausible({ state: { roster } } as QuorumMessage, WALL_MS)).toBe(false)
+  })
+
   it('can supersede the highest accepted view a moment later', () => {
     const highest = 2 ** 52 + 2 ** 34 + 1000 * WALL_MS
     const at = (number: number, wallMs: number) => accepts({ views: [view(number, 0)] }, id, wallMs)

@@ -10,7 +10,9 @@ const BASE_LIMIT = 0x10_0004_0000_0000
  * so one faulty message would otherwise stay in all of them for good. The limit on the numbers rises by one per
  * microsecond, so that even the highest can be superseded.
  */
-export function isPlausible({ status: { cluster }, state }: QuorumMessage, wallMs: number): boolean {
+export function isPlausible({ status, state }: QuorumMessage, wallMs: number): boolean {
+  if (status === undefined) return state === undefined
+  const { cluster } = status
   if (cluster !== 0 && cluster < CLUSTER_ID.second) return false
   if (state === undefined) return true
   const limit = BASE_LIMIT + 1000 * Math.max(0, wallMs)
