@@ -11,20 +11,21 @@ import { type Roster, tieBreakerOf } from '../../../packages/hearsay/src/feature
 import type { ScriptedProcess } from './scripted-process.ts'
 
 /** A process's state, as a value for each subject. */
-type Facts = ReadonlyMap<string, string>
+type States = ReadonlyMap<string, string>
 
-const INITIAL_FACTS: Facts = new Map([
+const INITIAL_STATES: States = new Map([
   ['grounds', 'unknown'],
   ['proposer', 'idle'],
   ['roster', 'none'],
+  ['claim', 'wanted'],
   ['lease', 'none'],
 ])
 
 /** Puts the messages and states of the quorum protocol into the words of its README. */
 export class Narrator {
   readonly #processes: readonly ScriptedProcess[]
-  /** The facts that were last reported. */
-  readonly #reported = new Map<ScriptedProcess, Facts>()
+  /** The states that were last reported. */
+  readonly #reported = new Map<ScriptedProcess, States>()
   /** The numbers of the forced rosters, which are too long to read, in the order of their appearance. */
   readonly #floors: number[] = []
 
@@ -35,23 +36,23 @@ export class Narrator {
   /** Describes what has changed in a process since the last call. Returns undefined if nothing has. */
   changesOf(process: ScriptedProcess): string | undefined {
     const before = this.#reported.get(process) ?? new Map<string, string>()
-    const facts = this.#factsOf(process.layer)
-    this.#reported.set(process, facts)
-    const changed = [...facts].filter(([subject, value]) => value !== (before.get(subject) ?? usualValueOf(subject)))
-    return changed.length === 0 ? undefined : changed.map((fact) => fact.join(' ')).join('; ')
+    const states = this.#statesOf(process.layer)
+    this.#reported.set(process, states)
+    const changed = [...states].filter(([subject, value]) => value !== (before.get(subject) ?? usualValueOf(subject)))
+    return changed.length === 0 ? undefined : changed.map((entry) => entry.join(' ')).join('; ')
   }
 
   /** Takes a process's present state as reported. */
   skipChangesOf(process: ScriptedProcess): void {
-    this.#reported.set(process, this.#factsOf(process.layer))
+    this.#reported.set(process, this.#statesOf(process.layer))
   }
 
   /** Describes a process's roster and lease, and each machine that it knows. */
   stateOf({ name, layer }: ScriptedProcess): string[] {
-    const facts = this.#factsOf(layer)
-    const own = ['process', 'lease', 'roster', 'grounds'].map((subject) => `${subject} ${facts.get(subject)}`)
+    const states = this.#statesOf(layer)
+    const own = ['process', 'lease', 'roster', 'grounds'].map((subject) => `${subject} ${states.get(subject)}`)
     const machines = layer.ledger.machines.sorted.map(({ id }) => this.#describeMachine(layer, id))
-    const lacks = facts.get('grounds') === 'none' ? [`lacks ${layer.regrowth.lackingMachines} to regrow`] : []
+    const lacks = states.get('grounds') === 'none' ? [`lacks ${layer.regrowth.lackingMachines} to regrow`] : []
     return [`${name}: ${[...own, ...lacks].join('; ')}`, `${' '.repeat(name.length)}  machines: ${machines.join('; ')}`]
   }
 
@@ -74,26 +75,33 @@ export class Narrator {
     return promised.number > 0 ? `ledger, promise ballot ${promised.number}` : 'ledger'
   }
 
-  #factsOf(layer: QuorumLayer): Facts {
+  #statesOf(layer: QuorumLayer): States {
     const { lease, ledger, proposer, grounds, attendance } = layer
-    const hasNoOpinion = layer.phase === 'greeting' || (ledger.roster.id === 0 && proposer.phase === 'idle')
+    if (layer.phase === 'detached')
+      return new Map([
+        ['process', layer.phase],
+        ['claim', layer.requester.claim.state],
+      ])
+    const hasNoOpinion =
+      ['idle', 'greeting', 'yielding'].includes(layer.phase) || (ledger.roster.id === 0 && proposer.phase === 'idle')
     const { present } = attendance
     const authority = grounds.authorityOf(present, undefined, proposer.phase !== 'idle')
     const awaitsCensus = lease.state !== 'none' && !lease.knowsAllHolders
-    const facts = new Map([
+    const states = new Map([
       ['process', layer.phase],
       ['grounds', hasNoOpinion ? 'unknown' : (authority ?? 'none')],
       ['proposer', proposer.phase],
       ['roster', ledger.roster.id === 0 ? 'none' : this.#describeRoster(ledger.roster)],
+      ['claim', layer.requester.claim.state],
       ['lease', awaitsCensus ? `${lease.state}, without a census` : lease.state],
     ])
     for (const { id, presence } of ledger.machines.sorted) {
       const exit = ledger.holders.exitOf(id)
       if (exit !== undefined && !present.has(id) && layer.phase === 'active')
-        facts.set(`${this.#nameOf(id)} has exited`, exit)
-      facts.set(`${this.#nameOf(id)} is`, presenceOf(presence))
+        states.set(`${this.#nameOf(id)} has exited`, exit)
+      states.set(`${this.#nameOf(id)} is`, presenceOf(presence))
     }
-    return facts
+    return states
   }
 
   #describeMachine({ ledger, attendance }: QuorumLayer, id: number): string {
@@ -129,7 +137,7 @@ export class Narrator {
 
 /** Returns the value that a subject has at first, and that is therefore no news. */
 function usualValueOf(subject: string): string | undefined {
-  return subject.endsWith(' is') ? 'active' : INITIAL_FACTS.get(subject)
+  return subject.endsWith(' is') ? 'active' : INITIAL_STATES.get(subject)
 }
 
 function answer({ vote }: Answer): string {

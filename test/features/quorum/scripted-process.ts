@@ -16,7 +16,7 @@ export interface ScriptedMachine extends Machine {
   stored?: LedgerState
 }
 
-/** What a process can find out about the world around it. */
+/** The other processes and the network, as one process sees them. */
 export interface Surroundings {
   /** Every process that has ever started. */
   readonly processes: readonly ScriptedProcess[]
@@ -36,6 +36,7 @@ export class ScriptedProcess {
   isRunning = true
   /** Whether it hands its vote over, and exits afterward. */
   isLeaving = false
+  #role: number = ROLES.idle
   readonly #world: Surroundings
   readonly #startedAt: number
   /** The processes that the failure detector takes for live. */
@@ -62,11 +63,16 @@ export class ScriptedProcess {
     return this.machine.name
   }
 
-  /** Reads the vote file, and asks for a lease. */
-  open(): void {
+  /** Reads the vote file. */
+  attach(): void {
     const { stored, storage } = this.machine
     const store = storage === STORAGES.memory ? undefined : this.#asStore()
     this.layer.attach(this.#status, store, stored === undefined ? [] : [renewLeases(stored)])
+  }
+
+  /** Asks for a lease. */
+  open(): void {
+    this.#role = ROLES.member
     this.layer.update(this.#status, 'lease')
   }
 
@@ -104,9 +110,9 @@ export class ScriptedProcess {
     return {
       machine,
       group: hasDirectory ? String(this.instance) : '',
-      startedAt: 0,
+      startedAt: Math.floor(this.#startedAt / 1000),
       isOpen: true,
-      role: ROLES.member,
+      role: this.#role,
       unfitness: this.isLeaving ? UNFITNESS.gone : UNFITNESS.none,
     }
   }

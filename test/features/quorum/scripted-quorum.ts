@@ -41,6 +41,13 @@ export class ScriptedQuorum implements Surroundings {
 
   readonly #commands: Readonly<Record<string, (...args: string[]) => void>> = {
     start: (storage, ...names) => names.forEach((name) => this.#start(this.#newMachine(name, storage))),
+    boot: (storage, name) => this.#boot(this.#newMachine(name, storage)),
+    attach: (name) => this.#latest(name).attach(),
+    open: (name) => this.#latest(name).open(),
+    copy: (original, name) => {
+      const { host, address } = this.#newMachine(name, 'disk')
+      this.#start({ ...this.#latest(original).machine, name, host, address })
+    },
     restart: (...names) => names.forEach((name) => this.#start(this.#latest(name).machine)),
     kill: (...names) => names.forEach((name) => (this.#latest(name).isRunning = false)),
     vanish: (...names) => {
@@ -80,9 +87,15 @@ export class ScriptedQuorum implements Surroundings {
     return { ...place, id, storage: STORAGES[storage as keyof typeof STORAGES], createdAt: id, isWitness: false }
   }
 
-  #start(machine: ScriptedMachine): void {
+  #boot(machine: ScriptedMachine): ScriptedProcess {
     const process = new ScriptedProcess(machine, this.processes.length + 1, this.#now, this)
     this.processes.push(process)
+    return process
+  }
+
+  #start(machine: ScriptedMachine): void {
+    const process = this.#boot(machine)
+    process.attach()
     process.open()
   }
 

@@ -7,7 +7,7 @@ import { MemoryDisk, type VirtualNetwork, virtualNetwork } from '../../../packag
 
 type Plugins = [ReturnType<typeof shardedMap>, ReturnType<typeof singleton>]
 
-/** What a machine keeps: nothing, a data directory that ends with its container, or one on a disk. */
+/** A machine's storage: none, a data directory that ends with its container, or one on a disk. */
 export type Storage = 'memory' | 'container' | 'disk'
 
 /** A pod, a task or a VM, with its current process. */

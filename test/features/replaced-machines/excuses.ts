@@ -1,4 +1,4 @@
-/** What the check tolerates, with the name under which it counts each use. README.md gives the reasons. */
+/** The outcomes that the check tolerates, with the name under which it counts each use. README.md gives the reasons. */
 export const EXCUSES = {
   destroyed: 'every copy was destroyed',
   stopped: 'the last copy was stopped during a fault',

@@ -51,7 +51,7 @@ export class Machine {
     writeFileSync(`${this.#folder}/hosts`, `${lines.join('\n')}\n`)
   }
 
-  /** Pulls the network cable, so that nobody sees the exits of this machine's processes. */
+  /** Pulls the network cable, so that no member sees the exits of this machine's processes. */
   unplug(): void {
     sh(`ip link set to-${this.name} nomaster`)
   }

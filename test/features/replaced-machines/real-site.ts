@@ -6,7 +6,7 @@ import { waitUntil } from '../../support/wait-until.ts'
 import { JOIN_NAME, Machine, type Storage } from './real-machine.ts'
 import { type ProbeResult, type Program, Worker } from './real-worker.ts'
 
-/** What the users and the operator have seen in one row. */
+/** The answers and messages that the users and the operator have got in one row. */
 export interface RowResult {
   readonly name: string
   readonly problems: readonly string[]

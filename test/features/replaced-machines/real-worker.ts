@@ -6,7 +6,7 @@ import type { Machine } from './real-machine.ts'
 /** The state of `/readyz` or `/livez`. A process that has not begun to listen, or has exited, is `unreachable`. */
 export type ProbeResult = 'passes' | 'fails' | 'unreachable'
 
-/** What a worker runs. */
+/** A worker's settings. */
 export interface Program {
   /** The path of the application. */
   readonly script: string

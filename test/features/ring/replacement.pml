@@ -17,7 +17,7 @@
  *   - The platform has given the group enough newcomers.
  *   - The missing voters have exited, but they may have served, or none of a roster's voters is in the group and has run
  *     without a break. Those voters could resume elsewhere, and other machines without a vote could succeed them too.
- * It also assumes that a quorum decides a roster only once every other process has heard of it, or has lost its lease.
+ * A quorum decides a roster only once every other process has heard of it, or has lost its lease.
  * Not modeled: five voters, witnesses, founding, several processes on a machine, the times of silence, and the veto of DNS.
  *
  * Each of these macros plants a fault:
@@ -265,7 +265,7 @@ inline clear(one) {
   one.number = 0; one.voters = 0; one.view = 0; one.present = 0; one.holders = 0; one.exited = 0; one.inTime = 0
 }
 
-/* Gives some machines the group's ledger. A process gets its right to break ties anew in each roster. */
+/* Gives some machines the group's ledger. A process gets its right to break ties again in each roster. */
 inline spread(machines) {
   for (i : 0 .. N - 1) {
     if

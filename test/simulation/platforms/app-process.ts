@@ -16,7 +16,7 @@ const DRAIN_POLL_MS = 100
 /** The node of the application. */
 export type AppNode = HearsayNode<[ReturnType<typeof shardedMap>]>
 
-/** What a platform gives a process. Every other option of the node has its default. */
+/** The settings that a platform gives a process. Every other option of the node has its default. */
 export interface Environment {
   readonly join: readonly string[]
   readonly zone: string | undefined
@@ -71,7 +71,7 @@ export class AppProcess {
   readonly #probes: Probes
   #isListening = true
   #openRequests = 0
-  /** What waits for the end of a hang. */
+  /** The callbacks that wait for the end of a hang. */
   #backlog: (() => void)[] = []
 
   constructor(kernel: Kernel, instance: Place, node: AppNode, { disk, isWitness }: Environment) {

@@ -15,7 +15,7 @@ export const SERVICE = 'shop'
  */
 export type Storage = 'none' | 'container' | 'emptyDir' | 'disk'
 
-/** What the user has asked a platform to run. */
+/** The workload that the user has asked a platform to run. */
 export interface Spec {
   readonly storage: Storage
   readonly replicas: number

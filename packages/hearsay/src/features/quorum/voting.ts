@@ -359,7 +359,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     return { machine: this.#machine, group, startedAt, isOpen: state === 'open', role: this.#role, unfitness }
   }
 
-  /** A sole voter takes part in every change. One that has missed several has served from an old copy of its directory. */
+  /** A sole voter accepts every change. One that has missed several has served from an old copy of its directory. */
   #hasServedOldCopy(earlier: Roster, later: Roster): boolean {
     const isOwn = ({ id }: Machine): boolean => id === this.machine
     const wasSoleVoter = earlier.voters.length === 1 && earlier.voters.some(isOwn) && this.#attachment.state === 'open'

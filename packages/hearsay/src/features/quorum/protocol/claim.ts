@@ -1,7 +1,7 @@
 import { invariant } from '../../../core/invariant.ts'
 
 /**
- * What a process asks of the voters.
+ * The states of a process's request to the voters.
  *
  * - `none`: no lease. Its rounds only show whether it reaches a quorum.
  * - `wanted`: every round asks for a lease.

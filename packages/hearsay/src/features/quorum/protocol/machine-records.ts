@@ -14,7 +14,7 @@ const MIN_GONE = 32
  */
 export const PRESENCES = { active: 0, away: 1, gone: 2 } as const
 
-/** What the cluster knows of one machine. */
+/** The cluster's record of one machine. */
 export interface MachineRecord {
   readonly id: number
   /** Each change gets a higher version than all records of its ledger. */
@@ -98,6 +98,6 @@ export function isDiskless({ storage }: Pick<MachineRecord, 'storage'>): boolean
 /** Orders two records of one machine. Of two concurrent changes, the one that gives up less prevails. */
 function compareRecords(a: MachineRecord, b: MachineRecord): number {
   const byName = Number(a.witness > b.witness) - Number(a.witness < b.witness)
-  const byFacts = Number(a.isListed) - Number(b.isListed) || a.storage - b.storage || byName
-  return a.version - b.version || b.presence - a.presence || byFacts
+  const byDetails = Number(a.isListed) - Number(b.isListed) || a.storage - b.storage || byName
+  return a.version - b.version || b.presence - a.presence || byDetails
 }

@@ -45,7 +45,7 @@ export interface QuorumMembers {
 export type OwnStatus = Pick<Status, 'machine' | 'group' | 'startedAt' | 'isOpen' | 'role' | 'unfitness'>
 
 /**
- * How far a process takes part. Only an `active` one starts rounds.
+ * The phases of a process. Only an `active` one starts rounds.
  *
  * - `detached`: it has not read its machine's ledger, and says nothing.
  * - `idle`: it has opened nothing that needs a quorum, and only answers.
