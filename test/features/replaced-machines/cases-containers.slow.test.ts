@@ -150,3 +150,53 @@ it('lets a Swarm task wait while its host is cut off for 90 s, and its DNS lists
   await net.advance(30_000)
   expect(await site.read(site.at(0))).toEqual(ALL_SESSIONS)
 })
+
+describe('one of two containers, whose worker is replaced while the other container is silent', () => {
+  type Ending = 'leave' | 'close' | 'crash'
+
+  /** Starts a second worker on a directory, and then ends the first. */
+  async function replaceWorker(site: Site, worker: Machine, how: Ending): Promise<Machine> {
+    const { net } = site
+    const heir = await site.add({ disk: net.disk(worker.node) })
+    await net.advance(3000)
+    if (how === 'crash') net.crash(worker.node)
+    else await net.settle<unknown>(worker.node[how]())
+    site.listed.delete(worker)
+    return heir
+  }
+
+  async function loseOther(how: Ending): Promise<[Site, Machine]> {
+    const site = await Site.open('container', 2)
+    site.net.cutPower(site.at(0).node)
+    site.listed.delete(site.at(0))
+    await site.net.advance(15_000)
+    const heir = await replaceWorker(site, await replaceWorker(site, site.at(1), how), how)
+    await site.add()
+    await site.net.advance(70_000)
+    return [site, heir]
+  }
+
+  it('keeps every key through two reloads', async () => {
+    const [site, heir] = await loseOther('leave')
+    expect(await site.read(heir)).toEqual(ALL_SESSIONS)
+    expect(heir.losses).toBe(0)
+  })
+
+  it.each(['close', 'crash'] as const)('gives its keys up after a %s, which the other may have seen', async (how) => {
+    const [site, heir] = await loseOther(how)
+    expect(await site.read(heir)).toEqual({ found: 0, errors: 0 })
+  })
+
+  it('leaves the other container no proof of an exit, so that it does not serve alone', async () => {
+    const site = await Site.open('container', 2)
+    const { net } = site
+    const other = site.at(0)
+    net.pause(other.node)
+    await net.advance(15_000)
+    const heir = await replaceWorker(site, site.at(1), 'leave')
+    net.partition([other.node], [heir.node]) // the former worker's address still refuses connections
+    net.resume(other.node)
+    await net.advance(120_000)
+    expect(await site.read(other)).toEqual({ found: 0, errors: SESSIONS.length })
+  })
+})

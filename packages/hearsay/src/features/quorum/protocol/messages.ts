@@ -40,7 +40,7 @@ export interface Status {
   readonly isOpen: boolean
   readonly role: number
   readonly unfitness: number
-  /** Whether a quorum has answered it. */
+  /** Whether a quorum has answered it, or a process of its directory whose place it has taken in a reload. */
   readonly hasHadLease: boolean
   /** Whether it has no disk and no quorum, and copies that may be old. No other cluster yields to it then. */
   readonly isStranded: boolean

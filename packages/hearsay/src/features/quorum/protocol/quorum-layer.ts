@@ -6,12 +6,13 @@ import { packetChannel } from '../../../core/packet-channel.ts'
 import type { MemberGoneEvent, MemberJoinedEvent, MemberLocation, ViewRecord } from '../../../core/ports.ts'
 import { Acceptor, type VoteStore } from './acceptor.ts'
 import { Alarm } from './alarm.ts'
-import { Attendance, GIVE_UP_MS } from './attendance.ts'
+import { Attendance } from './attendance.ts'
 import type { QuorumContext, QuorumOwner } from './context.ts'
 import { Greeter } from './greeter.ts'
 import { Grounds } from './grounds.ts'
 import { type Holder, Holders } from './holders.ts'
-import { reviewKinship, withoutTwinExits } from './kinship.ts'
+import { Inheritance } from './inheritance.ts'
+import { withoutTwinExits } from './kinship.ts'
 import { Lease } from './lease.ts'
 import { Ledger } from './ledger.ts'
 import { isDiskless, PRESENCES } from './machine-records.ts'
@@ -32,6 +33,7 @@ import { type KnownPeer, Peer, Peers } from './peers.ts'
 import { Proposer } from './proposer.ts'
 import { Regrowth } from './regrowth.ts'
 import { type Need, Requester } from './requester.ts'
+import { Rivals } from './rivals.ts'
 import { Silences } from './silences.ts'
 import { isPlausible } from './validate.ts'
 
@@ -72,17 +74,15 @@ export class QuorumLayer implements Layer<QuorumMessage> {
   readonly #members: QuorumMembers
   readonly #acceptor: Acceptor
   readonly #greeter: Greeter
+  readonly #inheritance: Inheritance
+  readonly #rivals: Rivals
   readonly #alarm: Alarm
   /** It is undefined exactly in the phase `detached`. */
   #own: OwnStatus | undefined
   /** The request that ends this process's lease for good. It is set exactly in the phase `retired`. */
   #farewell: Holder | undefined
-  /** The peer on whose directory's copy this process runs. Once the copied maps are open, it is never cleared. */
-  #original: KnownPeer | undefined
   /** Whether this process's machine has been a voter while the process ran. It is never cleared. */
   #hasVoted = false
-  /** Since when this process's status has had `isStranded`. It is infinite while it has not. */
-  #strandedSince = Number.POSITIVE_INFINITY
   /** A summary of all that the node can observe, as of the last `change` event. */
   #reported = ''
 
@@ -101,6 +101,8 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     const context: QuorumContext = { env, owner, ledger: this.ledger, peers: this.peers, self: () => this.#self }
     this.#acceptor = new Acceptor(context, (state) => this.#merge(state))
     this.#greeter = new Greeter(context)
+    this.#inheritance = new Inheritance(context)
+    this.#rivals = new Rivals(context)
     this.attendance = new Attendance(context)
     this.regrowth = new Regrowth(context, this.attendance)
     this.grounds = new Grounds(context, this.lease, this.attendance, this.regrowth)
@@ -149,7 +151,7 @@ export class QuorumLayer implements Layer<QuorumMessage> {
    * directory of which this process has a copy.
    */
   get rival(): KnownPeer | undefined {
-    return this.#original ?? this.peers.heard.find((peer) => this.#prevails(peer))
+    return this.#rivals.first
   }
 
   /** Starts the protocol. @param stored - The ledgers in its data directory. */
@@ -166,7 +168,8 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     this.ledger.holders.clear()
     this.requester.rounds.forget()
     this.#acceptor.open(undefined)
-    this.#own = this.#original = undefined
+    this.#own = this.#rivals.original = undefined
+    this.#inheritance.clear()
   }
 
   /** Call it when the status, the need for a lease or any answer of the owner may have changed. */
@@ -174,7 +177,7 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     if (this.#own === undefined || this.requester.claim.state === 'retired') return
     if (own.role !== this.#own.role || need !== this.requester.need) this.requester.setNeed(need)
     this.#own = own
-    this.#reviewKinship()
+    this.#rivals.review()
     if (this.#isInUse) this.#greeter.startWaiting()
     this.wake()
   }
@@ -236,7 +239,7 @@ export class QuorumLayer implements Layer<QuorumMessage> {
 
   onEvent(event: MemberJoinedEvent | MemberGoneEvent | LagEvent): void {
     if (event.type === 'member-joined') this.#onMemberJoined(event.member.peer)
-    else if (event.type === 'member-gone') this.#onMemberGone(event.member.peer)
+    else if (event.type === 'member-gone') this.#onMemberGone(event.member.peer, event.member.state === 'left')
     else if (event.type === 'lag') this.#report()
     else return // a message could not be delivered
     this.#wakeIfInUse()
@@ -253,7 +256,7 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     peer.heardAt = this.#env.now()
     if (hasNewStatus) this.#onStatus(peer, status)
     if (message.state !== undefined) peer.takeover = message.state.roster.takeover
-    if (hasNewStatus || status.branch !== this.#self.branch) this.#reviewKinship()
+    if (hasNewStatus || status.branch !== this.#self.branch) this.#rivals.review()
     if (message.tag === QUORUM_TAGS.request) this.#onRequest(peer, message)
     else this.#onAnswer(peer as KnownPeer, message)
     const isMereRenewal = message.tag === QUORUM_TAGS.request && message.state === undefined && !hasNewStatus
@@ -284,8 +287,8 @@ export class QuorumLayer implements Layer<QuorumMessage> {
       unfitness: Math.max(unfitness, this.#acceptor.isSick ? UNFITNESS.sick : UNFITNESS.none),
       cluster: this.ledger.roster.id,
       branch: this.ledger.roster.takeover?.below ?? 0,
-      hasHadLease: this.requester.rounds.answered > 0,
-      isStranded: this.#strandedSince < Number.POSITIVE_INFINITY,
+      hasHadLease: this.requester.rounds.answered > 0 || this.#inheritance.isHeir,
+      isStranded: this.#rivals.isStranded,
     }
   }
 
@@ -306,10 +309,12 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     this.peers.byId.set(id, new Peer(id, this.#members.instanceOf(id) ?? 0, zone, this.#env.now()))
   }
 
-  #onMemberGone(id: PeerId): void {
-    const mayHoldLease = !this.ledger.holders.hasExited(this.peers.byId.get(id)?.instance ?? 0)
+  #onMemberGone(id: PeerId, hasLeft: boolean): void {
+    const peer = this.peers.byId.get(id)
+    const mayHoldLease = !this.ledger.holders.hasExited(peer?.instance ?? 0)
+    if (peer !== undefined) this.#inheritance.onGone(peer, hasLeft)
     this.peers.byId.delete(id)
-    this.#reviewKinship()
+    if (this.#own !== undefined) this.#rivals.review()
     if (mayHoldLease) this.lease.doubt(this.requester.rounds.next)
     if (mayHoldLease || this.#votes) this.requester.requireFullRound()
   }
@@ -323,22 +328,6 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     const { holders } = this.ledger
     const hasResumed = isDiskless(status.machine) && holders.exitOf(status.machine.id) !== undefined
     if (hasResumed && status.role !== ROLES.client) holders.add(peer.instance, status.machine.id)
-  }
-
-  /**
-   * Returns whether a peer belongs to a cluster that prevails. That is the one with the lower id, unless it is stranded.
-   * A stranded group first waits for its own voters, which often return together with the other cluster.
-   */
-  #prevails({ status, joinedAt }: KnownPeer): boolean {
-    if (!this.peers.isForeign(status)) return false
-    const isOlder = status.cluster < this.ledger.roster.id
-    if (status.isStranded) return isOlder && this.#self.isStranded
-    return isOlder || this.#env.now() - Math.max(joinedAt, this.#strandedSince) >= GIVE_UP_MS.diskless
-  }
-
-  #updateStranded(): void {
-    const isStranded = !this.#hasDisk && this.#isInUse && this.grounds.mayBeOutdated
-    this.#strandedSince = isStranded ? Math.min(this.#strandedSince, this.#env.now()) : Number.POSITIVE_INFINITY
   }
 
   /** Asks for the ledger of a cluster that prevails, unless this process must keep its own. */
@@ -356,14 +345,6 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     return !this.#hasDisk || this.ledger.views.size === 0
   }
 
-  #reviewKinship(): void {
-    if (this.#own === undefined) return
-    const { ledger, peers } = this
-    const ofThisCluster = peers.heard.filter(({ status }) => !peers.isForeign(status))
-    const original = reviewKinship(this.#self, ledger.roster.takeover, ofThisCluster)
-    this.#original = original ?? (this.#own.isOpen ? this.#original : undefined)
-  }
-
   /** Merges a peer's ledger, if it has sent one. Returns false if this process must not count the message. */
   #mergeFrom(peer: Peer, state: LedgerState | undefined): boolean {
     if (peer.kinship !== 'together') return false
@@ -376,9 +357,9 @@ export class QuorumLayer implements Layer<QuorumMessage> {
       status === undefined && this.#env.now() - joinedAt < this.#owner.renewMs
     if (isNewBranch && this.peers.live.some(isUnheard)) return false
     const sender = peer as KnownPeer
-    const prevails = this.#prevails(sender) && id === sender.status.cluster
+    const prevails = this.#rivals.prevails(sender) && id === sender.status.cluster
     const isMerged = this.#merge(withoutTwinExits(state, sender.status, this.peers.heard), prevails)
-    if (isNewBranch) this.#reviewKinship()
+    if (isNewBranch) this.#rivals.review()
     return isMerged
   }
 
@@ -405,6 +386,7 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     const isMerged = this.#mergeFrom(peer, state) && (state !== undefined || digest === ledger.digest)
     const isFarewell = lease?.hasExited === true
     const isRecorded = (isMerged || isFarewell) && (lease === undefined || ledger.holders.merge(lease))
+    if (isFarewell && isMerged) this.#inheritance.onFarewell(peer, request)
     const isGreeting = round === 0
     if (isGreeting || !isRecorded || !this.#votes) return this.#answer(peer, request, undefined)
     this.#acceptor.afterStored((vote) => this.#answer(peer, request, vote))
@@ -444,7 +426,7 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     ledger.holders.sweep((id) => ledger.mayVote(id) || ledger.machines.get(id)?.presence === PRESENCES.active)
     lease.expire()
     this.attendance.updateSilences()
-    this.#updateStranded()
+    this.#rivals.setStranded(!this.#hasDisk && this.#isInUse && this.grounds.mayBeOutdated)
     this.#followRival()
     this.#hasVoted ||= ledger.mayVote(this.#own.machine.id)
     if (this.#isInUse) this.#greeter.stopWaitingIfInformed()
@@ -467,7 +449,8 @@ export class QuorumLayer implements Layer<QuorumMessage> {
   /** A machine that does not vote still stores its ledger, so that it founds no other cluster after a restart. */
   #rememberCluster(): void {
     const isBystander = this.#own?.role !== ROLES.client && this.ledger.roster.id !== 0 && !this.#votes
-    if (isBystander && this.#original === undefined && this.#acceptor.isBehind) this.#acceptor.afterStored(() => {})
+    if (isBystander && this.#rivals.original === undefined && this.#acceptor.isBehind)
+      this.#acceptor.afterStored(() => {})
   }
 
   #request(isFull: boolean): Request {
