@@ -73,11 +73,19 @@ export class Site {
   }
 
   /** Starts a machine at a new address. Its file system is empty, unless it is given a disk. */
-  async add({ zone, disk }: { zone?: string | undefined; disk?: MemoryDisk } = {}): Promise<Machine> {
+  async add({
+    zone,
+    disk,
+    name,
+  }: {
+    zone?: string | undefined
+    disk?: MemoryDisk
+    name?: string
+  } = {}): Promise<Machine> {
     const placeholder = await this.net.createNode({ plugins: [shardedMap(), singleton()] }) // reserves the address
     this.net.crash(placeholder)
     const { host } = parseAddress(placeholder.address)
-    const machine = { name: `app-${this.machines.length}`, zone, host, node: placeholder } as Machine
+    const machine = { name: name ?? `app-${this.machines.length}`, zone, host, node: placeholder } as Machine
     this.machines.push(machine)
     this.listed.add(machine)
     await this.restart(machine, disk)

@@ -59,3 +59,16 @@ it('lets a VM from an image of a running server join as a new machine, and take 
   expect(await site.read(clone)).toEqual(ALL_SESSIONS)
   expect(clone.losses).toBe(0)
 })
+
+it('advises a VM from an image to take another name, and not to take over, if it has that of its original', async () => {
+  const site = await Site.open('disk', 3)
+  const original = site.at(0)
+  const clone = await site.add({ disk: site.net.disk(original.node).clone(), name: original.name })
+  for (const waitMs of [15_000, 60_000]) {
+    await site.net.advance(waitMs)
+    const advice = clone.node.findings().map((finding) => finding.advice)
+    expect(advice).toContainEqual(expect.stringContaining('name'))
+    expect(advice).not.toContainEqual(expect.stringContaining('take-over'))
+  }
+  expect(await site.read(original)).toEqual(ALL_SESSIONS)
+})

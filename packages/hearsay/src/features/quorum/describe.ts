@@ -114,6 +114,11 @@ export function describeOtherVersions(names: readonly string[]): Problem {
   }
 }
 
+/** Explains why a node that cannot join has no quorum. */
+export function describeLockedOut({ message, advice }: Finding): Problem {
+  return { code: 'ERR_NO_QUORUM', message: `this node has no quorum, because it cannot join: ${message}`, advice }
+}
+
 /** Explains why a node stands back for another. */
 export function describeRival(name: string, isCopy: boolean): Problem {
   const cause = isCopy ? `its data directory is a copy of that of ${name}` : `${name} belongs to another cluster`

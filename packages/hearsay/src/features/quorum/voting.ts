@@ -11,6 +11,7 @@ import type { Quorum, QuorumState, QuorumVoter } from './api.ts'
 import { Attachment } from './attachment.ts'
 import {
   describeFork,
+  describeLockedOut,
   describeMissing,
   describeMissingWitnesses,
   describeOtherVersions,
@@ -201,7 +202,9 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
   get problem(): Problem {
     const { rival, peers } = this.#layer
     const { incompatible } = this.#mounted.peers
+    const { nameConflict } = this.#context.membership.seeding
     if (this.#attachment.problem !== undefined) return this.#attachment.problem
+    if (nameConflict !== undefined) return describeLockedOut(nameConflict)
     if (rival !== undefined) return describeRival(rival.status.machine.name, !peers.isForeign(rival.status))
     const { voters } = this.status()
     if (incompatible.length > 0) return describeOtherVersions(incompatible)

@@ -1,3 +1,5 @@
+import type { Finding } from '../../transport/ports.ts'
+
 /** The result of a lookup that has resolved a whole entry of the option `join`. */
 export interface SeedLookup {
   /** The index of the entry. */
@@ -12,6 +14,8 @@ export interface SeedLookup {
 export interface Seeding {
   /** The addresses of the seeds. */
   readonly addresses: readonly string[]
+  /** Why the node cannot join, if a live member has its name. */
+  readonly nameConflict: Finding | undefined
   /**
    * Returns the seeds that may belong to a cluster of which this node has not heard.
    * @param mayHaveDisks - Whether that includes another machine on which no process runs.

@@ -109,6 +109,11 @@ export class Seeds implements Seeding {
     return this.#startup?.seeds.outcomes.map(({ address }) => address) ?? []
   }
 
+  get nameConflict(): Finding | undefined {
+    const rival = this.#startup?.rival
+    return rival === undefined ? undefined : describeNameConflict(this.#context.settings.name, rival)
+  }
+
   start(): void {
     if (this.gate === undefined) this.#start(false)
     else void this.gate.pass().then(({ isAddressNew }) => this.#isStopped || this.#start(isAddressNew))
@@ -239,8 +244,8 @@ export class Seeds implements Seeding {
   /** If the node is locked out, or cannot become ready without outside help, returns the reason. */
   findings(): Finding[] {
     if (this.gate?.finding !== undefined) return [this.gate.finding]
-    const { state, rival, seeds, mayBeSplit, startsInMs = 0 } = this.#startup ?? {}
-    if (rival !== undefined) return [describeNameConflict(this.#context.settings.name, rival)]
+    const { state, seeds, mayBeSplit, startsInMs = 0 } = this.#startup ?? {}
+    if (this.nameConflict !== undefined) return [this.nameConflict]
     if (seeds === undefined || (state !== 'waiting' && startsInMs === 0 && !mayBeSplit)) return []
     const { outcomes } = seeds
     if (mayBeSplit) {
