@@ -366,6 +366,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     this.lastLossAt = host.now()
     const isWhole = this.#unreportedLoss !== undefined
     this.#unreportedLoss = undefined
+    if (isWhole) this.#replication.recovery.losses.cover(this.options.register?.lostBelow ?? 0)
     // Report no loss if all members are stopping, because each member reports its own keys as it leaves.
     if (this.phase !== 'open' && ownership.placement.candidates.length === 0) return
     const cause = this.requiresQuorum ? 'are gone' : 'are gone or unreachable'

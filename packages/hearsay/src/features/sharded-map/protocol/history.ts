@@ -352,13 +352,14 @@ export class Outages {
     return this.#outages.some(({ view, lost }) => !hasWrites(view) && view.isOnlyOn(id, lost))
   }
 
-  /** Returns the members that are gone for good, and that had the last copies of some shard. */
-  *findLost(): Work<ViewMember[]> {
-    const members: ViewMember[] = []
-    for (const { view, lost } of this.#outages)
-      if (view.mayBeOnlyOn(lost) && (yield* someShard(view, (shard) => view.isOnlyOn(shard, lost))))
-        members.push(...view.placement.candidates.filter(({ id }) => lost.has(id)))
-    return members
+  /** Returns the outages in which all holders of some shard are gone for good. */
+  *findLost(): Work<Outage[]> {
+    const found: Outage[] = []
+    for (const outage of this.#outages) {
+      const { view, lost } = outage
+      if (view.mayBeOnlyOn(lost) && (yield* someShard(view, (shard) => view.isOnlyOn(shard, lost)))) found.push(outage)
+    }
+    return found
   }
 
   /**
@@ -376,6 +377,11 @@ export class Outages {
 /** Returns the missing holders of an outage that may still return. */
 export function awaitedIn({ view, missing, lost }: Outage): ViewMember[] {
   return view.placement.candidates.filter(({ id }) => missing.has(id) && !lost.has(id))
+}
+
+/** Returns the missing holders of an outage that are gone for good. */
+export function lostIn({ view, lost }: Outage): ViewMember[] {
+  return view.placement.candidates.filter(({ id }) => lost.has(id))
 }
 
 /** Returns whether all holders of a shard are missing, and some of them are not among `gone`. */

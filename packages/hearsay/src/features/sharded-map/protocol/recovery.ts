@@ -1,5 +1,6 @@
 import { OUTAGE_MS } from '../../../core/outage.ts'
 import { awaitedIn, type Outage, type Outages } from './history.ts'
+import { LossReports } from './loss-reports.ts'
 import type { ReplicaContext } from './replica-context.ts'
 import { TOMBSTONE_MS, type Tombstones } from './tombstones.ts'
 import type { View, ViewMember } from './view.ts'
@@ -14,6 +15,7 @@ type RecoveringReplica = Omit<ReplicaContext, 'local' | 'primary' | 'drop'> & { 
 /** Waits for the missing members that may have the only copies of some keys, and looks for their disks. */
 export class Recovery {
   awaited: readonly ViewMember[] = []
+  readonly losses: LossReports
   readonly #replica: RecoveringReplica
   /** The time at which this node began to wait for members that are down, and whose disks may have newer copies. */
   #waitingSince: number | undefined
@@ -21,14 +23,11 @@ export class Recovery {
   #deadlines = new Map<number, number>()
   /** The outages that {@link awaited} comes from. */
   #outages: readonly Outage[] = []
-  /** The ids of the members whose loss was last reported. */
-  #reported: ReadonlySet<number> = new Set()
-  /** The number of the last view for which this node has reported its losses, or 0. */
-  #reportedIn = 0
   #ticks = 0
 
   constructor(replica: RecoveringReplica) {
     this.#replica = replica
+    this.losses = new LossReports(replica)
   }
 
   get hasUnavailable(): boolean {
@@ -164,7 +163,7 @@ export class Recovery {
    * may still return with keys.
    */
   *report(outages: Outages): ReturnType<Outages['findAwaited']> {
-    this.#reportLost(yield* outages.findLost())
+    this.losses.onViewChange(yield* outages.findLost())
     const awaited = yield* outages.findAwaited()
     this.setAwaited([...new Map(awaited.flatMap(awaitedIn).map((member) => [member.id, member])).values()])
     this.#outages = awaited
@@ -193,24 +192,6 @@ export class Recovery {
   hasClosed({ instance, hasDisk }: Pick<ViewMember, 'instance' | 'hasDisk'>): boolean {
     if (hasDisk) return false
     return instance === this.#replica.owner.instance || this.#replica.ownership.hasAnswered(instance)
-  }
-
-  /** Reports a new loss, or one that the others have had while this node was away. The voters keep the latest. */
-  #reportLost(lost: readonly ViewMember[]): void {
-    const { env, ownership, owner, change } = this.#replica
-    const ring = `loss of ${ownership.ring}`
-    const emit = (gone: readonly { readonly name: string }[]): void =>
-      env.emit({ type: 'loss', ring: ownership.ring, members: [...new Set(gone.map(({ name }) => name))] })
-    const latest = owner.register?.read(ring)
-    const wasAway = this.#reportedIn > 0 && (latest?.accepted.number ?? 0) > this.#reportedIn
-    if (lost.some(({ id }) => !this.#reported.has(id))) {
-      const ballot = { number: change.number, digest: 0 }
-      const members = lost.map(({ name, machine }) => ({ name, machine, hasDisk: false, hasExited: true }))
-      owner.register?.write({ ring, promised: ballot, accepted: ballot, members })
-      emit(lost)
-    } else if (latest !== undefined && wasAway && this.#reported.size === 0) emit(latest.members)
-    this.#reported = new Set(lost.map(({ id }) => id))
-    this.#reportedIn = change.number
   }
 
   /** Stops waiting for the members whose machines an operator or a quorum has given up. */

@@ -9,7 +9,7 @@ import { until, type Work } from './work.ts'
 /** The ticks between two reads of the register while the members of the recorded view are missing. */
 const RETRY_TICKS = 12
 
-type RegisterUser = Pick<ReplicaContext, 'env' | 'ownership' | 'history' | 'viewChanger' | 'self'> & {
+type RegisterUser = Pick<ReplicaContext, 'ownership' | 'history' | 'viewChanger' | 'self'> & {
   readonly recovery: Recovery
 }
 type Recorded = ViewRecord['members'][number]
@@ -53,7 +53,7 @@ export function* readRegister(
     if (recovery.awaited.length === 0 && absent.some(({ machine }) => register.isTakenOver(machine, accepted.number))) {
       // An operator has chosen the survivors' older copies over none.
       change.isBlocked = false
-      replica.env.emit({ type: 'loss', ring: replica.ownership.ring, members: absent.map(({ name }) => name) })
+      recovery.losses.onTakeover(accepted.number, absent)
       return record
     }
     if (recovery.awaited.length === 0) return reportLoss(replica, accepted, absent.map(standInFor))

@@ -440,6 +440,7 @@ export class Replication implements ReplicatedShards, ReplicaContext {
     this.#resign()
     for (const shard of this.local) this.drop(shard)
     this.history.clear()
+    this.recovery.losses.clear()
   }
 
   drop(shard: Shard): void {
