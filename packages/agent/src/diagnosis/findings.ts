@@ -71,6 +71,7 @@ export async function gatherFindings(node: HearsayNode & StoreApi, wan?: Hearsay
     stores: node.stores(),
     reported: [
       ...inventory.findings,
+      ...(isVisitor(node.name) ? [] : quorum.findings), // a visitor's inventory has all findings
       ...(wan?.findings() ?? []).map((one) => ({ ...one, message: `WAN pool: ${one.message}` })),
     ],
     wanKeys: wan?.keys.ring,

@@ -27,9 +27,15 @@ const storeList = list(
 
 const recovery = v.object({ started: v.optional(v.boolean()), forgotten: v.optional(list(text(128))) })
 
+/** The findings in a member's response. */
+export const findingList: v.GenericSchema<unknown, readonly Finding[]> = v.pipe(
+  list(v.object({ code: text(64), message: text(4096), advice: text(4096) })),
+  v.transform((findings) => findings as Finding[]), // a newer member can report a code that this version lacks
+)
+
 const transport = v.picklist(['up', 'down', 'unknown'])
 const nodeReport = v.object({
-  findings: list(v.object({ code: text(64), message: text(4096), advice: text(4096) })),
+  findings: findingList,
   gone: list(
     v.object({
       name: text(128),
@@ -104,14 +110,16 @@ export async function recoverMembers(
 export async function takeInventory(node: HearsayNode): Promise<{ members: Member[]; findings: Finding[] }> {
   const { answers } = await askMembers(node, VISITOR_METHODS.node, '', nodeReport, isVisitor(node.name) ? MAX_ASKED : 0)
   const members = [...answers.flatMap(([, { gone }]) => gone as Member[]), ...node.members()]
-  const reported = answers.flatMap(([name, { findings }]) =>
-    // A newer member can report a code that this version lacks.
-    findings.map((finding) => ({ ...finding, message: `${name}: ${finding.message}` }) as Finding),
-  )
+  const reported = answers.flatMap(([name, { findings }]) => reportedBy(name, findings))
   return {
     members: [...new Map(members.map((member) => [member.name, member])).values()].sort(byName),
     findings: [...node.findings(), ...reported],
   }
+}
+
+/** Puts the name of a member before each of its findings. */
+export function reportedBy(member: string, findings: readonly Finding[]): Finding[] {
+  return findings.map((finding) => ({ ...finding, message: `${member}: ${finding.message}` }))
 }
 
 /** Calls a method on the live members, or on the first `max` of them, and validates their JSON responses. */

@@ -1,8 +1,8 @@
-import type { HearsayNode } from 'hearsay'
+import type { Finding, HearsayNode } from 'hearsay'
 import { MAX_DESCRIBED, VISITOR_METHODS } from 'hearsay-common'
 import type { QuorumState, QuorumVoter } from 'hearsay/plugins'
 import * as v from 'valibot'
-import { askMembers } from './inventory.ts'
+import { askMembers, findingList, reportedBy } from './inventory.ts'
 
 /** One member's view of the voters. */
 export interface QuorumReport extends QuorumState {
@@ -15,6 +15,8 @@ export interface QuorumReport extends QuorumState {
 export interface QuorumSurvey {
   /** The best informed report comes first: see {@link rank}. */
   readonly reports: readonly QuorumReport[]
+  /** What the other members report about missing or rival machines. */
+  readonly findings: readonly Finding[]
   readonly silent: readonly string[]
 }
 
@@ -37,13 +39,15 @@ export const voterList: v.GenericSchema<unknown, readonly QuorumVoter[]> = v.pip
 
 const response = v.object({
   quorum: v.optional(v.object({ hasQuorum: v.boolean(), mayTakeOver: v.boolean(), voters: voterList })),
+  findings: v.optional(findingList, []),
 })
 
 /** Asks the live members, or the first `max` of them, for their view of the voters. */
 export async function surveyQuorum(node: HearsayNode, max?: number): Promise<QuorumSurvey> {
   const { answers, silent } = await askMembers(node, VISITOR_METHODS.node, 'quorum', response, max)
   const reports = answers.flatMap(([member, { quorum }]) => (quorum === undefined ? [] : { member, ...quorum }))
-  return { reports: reports.sort((a, b) => rank(b) - rank(a) || (a.member < b.member ? -1 : 1)), silent }
+  const findings = answers.flatMap(([member, own]) => (member === node.name ? [] : reportedBy(member, own.findings)))
+  return { reports: reports.sort((a, b) => rank(b) - rank(a) || (a.member < b.member ? -1 : 1)), findings, silent }
 }
 
 /** Returns a voter's name and address, for a message. */

@@ -25,9 +25,22 @@ async function startPair() {
     await net.advance(1000)
     const checks = diagnose(await net.settle(gatherFindings(doctor)))
     await net.settle(doctor.leave())
-    return checks.filter(({ check, verdict }) => check === 'quorum' || (check === 'traffic' && verdict !== 'ok'))
+    return checks.filter(
+      ({ check, verdict }) => ['quorum', 'availability'].includes(check) || (check === 'traffic' && verdict !== 'ok'),
+    )
   }
-  return { net, a, b, examine }
+  return { net, a, b, start, examine }
+}
+
+/** Cuts the power of `c`, which has the only copies of some keys. */
+async function startWithUnavailableKeys() {
+  const pair = await startPair()
+  const { net, a, b, start } = pair
+  const c = await start('c')
+  await net.settle(Promise.all([a, b, c].map((node) => node.shardedMap('single', { backups: 0 }).ready())))
+  net.cutPower(c)
+  await net.advance(60_000)
+  return pair
 }
 
 describe.each(['hearsay-visitor-1', 'agent'])('the doctor on %s', (name) => {
@@ -57,19 +70,24 @@ describe.each(['hearsay-visitor-1', 'agent'])('the doctor on %s', (name) => {
       { verdict: 'warning', message: expect.stringContaining('missing: a') },
     ])
   })
-})
 
-describe('the doctor as a visitor', () => {
   it('warns of a missing witness', async () => {
     const { net, examine } = await startPair()
     const third = await net.createNode({ name: 'w', join: 'a', plugins: [witness()] })
     await net.advance(10_000)
     await net.settle(third.leave())
     await net.advance(10_000)
-    expect(await examine('hearsay-visitor-1', 'b')).toMatchObject([
+    expect(await examine(name, 'b')).toMatchObject([
       { verdict: 'warning', message: expect.stringContaining('witness w is missing') },
       { verdict: 'ok', advice: null },
     ])
+  })
+
+  it('names the members that have the only copies of some keys', async () => {
+    const { examine } = await startWithUnavailableKeys()
+    expect(await examine(name, 'a')).toContainEqual(
+      expect.objectContaining({ check: 'availability', message: expect.stringMatching(/^a: .*\bc\b/) }),
+    )
   })
 })
 

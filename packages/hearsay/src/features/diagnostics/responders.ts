@@ -9,6 +9,9 @@ import type { QueryEngine } from '../serf/index.ts'
 import type { MemberHistoryLog } from './member-history-log.ts'
 import { groupOf, viewDigest } from './view-digest.ts'
 
+/** The findings about missing or rival machines. An agent keeps no keys, so it learns of them only from the members. */
+const QUORUM_CODES: readonly string[] = ['ERR_NO_QUORUM', 'ERR_NO_WITNESS', 'ERR_UNAVAILABLE', 'ERR_FOREIGN_CLUSTER']
+
 /** The query for a node's status and a digest of its member list. */
 export const SURVEY = '_hearsay_survey'
 /** The query for a page of a node's member list. The payload comes from {@link viewRequest}. */
@@ -67,12 +70,15 @@ export function viewRequest(groups: readonly number[], after: string): Uint8Arra
 
 /**
  * Tells a visitor this node's findings, and the members that have failed or left. Any member can ask for the part
- * `quorum` instead, which is this node's view of the voters.
+ * `quorum` instead, which is this node's view of the voters, with its findings about them.
  */
 export function describeNode({ node }: PluginContext, part: string, caller: string): string {
   if (part === 'quorum') {
     const voting = votingOf(node)
-    return JSON.stringify({ quorum: voting && { ...voting.status(), mayTakeOver: voting.mayTakeOver } })
+    if (voting === undefined) return '{}'
+    const findings = node.findings().filter(({ code }) => QUORUM_CODES.includes(code))
+    const quorum = { ...voting.status(), mayTakeOver: voting.mayTakeOver }
+    return JSON.stringify({ quorum, findings: findings.slice(0, MAX_DESCRIBED) })
   }
   if (!isVisitor(caller)) throw new HearsayError('ERR_UNSUPPORTED', 'a node describes itself only to visitors')
   const gone = ['failed', 'left'].flatMap((wanted) => node.members().filter(({ status }) => status === wanted))
