@@ -117,6 +117,12 @@ export async function takeInventory(node: HearsayNode): Promise<{ members: Membe
   }
 }
 
+/** Returns whether any live member lists a member, or waits for it, for example as a missing witness. */
+export async function isKnownToMembers(node: HearsayNode, name: string): Promise<boolean> {
+  const { answers } = await askMembers(node, VISITOR_METHODS.node, `knows ${name}`, v.object({ isKnown: v.boolean() }))
+  return answers.some(([, { isKnown }]) => isKnown)
+}
+
 /** Puts the name of a member before each of its findings. */
 export function reportedBy(member: string, findings: readonly Finding[]): Finding[] {
   return findings.map((finding) => ({ ...finding, message: `${member}: ${finding.message}` }))

@@ -3,6 +3,7 @@ import { virtualNetwork } from 'hearsay/testing'
 import { describe, expect, it } from 'vitest'
 import { type CheckResult, diagnose } from './doctor.ts'
 import { gatherFindings } from './findings.ts'
+import { isKnownToMembers } from './inventory.ts'
 import { findDivision, type QuorumReport } from './quorum-survey.ts'
 
 async function startPair() {
@@ -88,6 +89,30 @@ describe.each(['hearsay-visitor-1', 'agent'])('the doctor on %s', (name) => {
     expect(await examine(name, 'a')).toContainEqual(
       expect.objectContaining({ check: 'availability', message: expect.stringMatching(/^a: .*\bc\b/) }),
     )
+  })
+})
+
+describe('a name that no member lists', () => {
+  /** Restarts both servers, so that their member lists are empty, and adds an agent. */
+  async function forgetMembers({ net, a, b }: Awaited<ReturnType<typeof startPair>>) {
+    for (const node of [a, b]) net.crash(node)
+    const options = { dataDir: '/data', plugins: [shardedMap()] } as const
+    const servers = [await net.restart(a, { ...options, join: 'b' }), await net.restart(b, { ...options, join: 'a' })]
+    for (const node of servers) {
+      node.shardedMap('sessions')
+      node.shardedMap('single', { backups: 0 })
+    }
+    await net.advance(60_000)
+    const agent = await net.createNode({ name: 'agent', join: 'a' })
+    await net.advance(1000)
+    const names = [...servers, agent].flatMap((node) => node.members().map(({ name }) => name))
+    expect(new Set(names)).toEqual(new Set(['a', 'b', 'agent']))
+    return { agent, isKnown: (name: string) => net.settle(isKnownToMembers(agent, name)) }
+  }
+
+  it('is known while a map waits for its disk', async () => {
+    const { isKnown } = await forgetMembers(await startWithUnavailableKeys())
+    expect([await isKnown('c'), await isKnown('typo')]).toEqual([true, false])
   })
 })
 

@@ -50,7 +50,7 @@ test('the WAN key is rotated while one gateway is stopped and another is gone fo
     [first, second, returned].every(({ wan }) => wan?.keys.ring.length === 1),
   )
   expect(await cli('keys', 'verify')).toMatchObject({ code: 0, stderr: '' })
-  expect(await cli('remove', 'typo', '--prune')).toMatchObject({ code: 0, stderr: expect.stringContaining('not list') })
+  expect(await cli('remove', 'typo', '--prune')).toMatchObject({ code: 3, stderr: expect.stringContaining('unknown') })
 
   await second.leave()
   expect((await start('dc2')).wan?.keys.ring).toEqual(first.wan?.keys.ring)

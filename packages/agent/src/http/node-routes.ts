@@ -3,7 +3,7 @@ import type { FastifyInstance, FastifyReply } from 'fastify'
 import type { HearsayNode, LeaveResult, NodeEvent } from 'hearsay'
 import { badOption, isVisitor } from 'hearsay-common'
 import type { AgentStores } from '../agent-stores.ts'
-import { recoverMembers, takeInventory } from '../diagnosis/inventory.ts'
+import { isKnownToMembers, recoverMembers, takeInventory } from '../diagnosis/inventory.ts'
 import { addDnsRoutes } from '../dns/dns-routes.ts'
 import type { DnsServer } from '../dns/dns-server.ts'
 import { encodeText } from '../encode-text.ts'
@@ -279,6 +279,8 @@ async function remove(agent: RouteTarget, body: unknown): Promise<RemoveResponse
   // A visitor (a node that joins briefly to run a command) does not list the members that failed before it joined, so
   // it asks the other members whether they know the name.
   const isReported = !isKnown && (await takeInventory(pool)).members.some((member) => member.name === name)
+  // Ask first, because the members forget a pruned name.
+  const isUnlisted = !isKnown && !isReported && !(options.prune && (await isKnownToMembers(pool, name)))
   await pool.remove(name, isReported ? { ...options, force: true } : options)
-  return { schema: SCHEMA, removed: true, ...(!isKnown && !isReported && { unlisted: true }) }
+  return { schema: SCHEMA, removed: true, ...(isUnlisted && { unlisted: true }) }
 }

@@ -147,7 +147,7 @@ export interface TagsResponse extends Versioned {
 /** The response to `POST remove`. */
 export interface RemoveResponse extends Versioned {
   readonly removed: true
-  /** Set if the agent did not list the member. */
+  /** Set if the agent did not list the member. With `prune`, set only if no other member has known the name either. */
   readonly unlisted?: true
 }
 

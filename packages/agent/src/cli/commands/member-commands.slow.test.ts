@@ -211,6 +211,33 @@ describe('hearsay remove', () => {
     expect(await ask('remove', 'gone', '--prune')).toEqual({ code: 0, stdout: '', stderr: '' })
     await waitUntil('all members prune it', () => b.node.member('gone') === undefined)
   })
+
+  it('fails to prune a name that no member knows, unless it is forced', async () => {
+    expect(await ask('remove', 'typo', '--prune')).toEqual({
+      code: 3,
+      stdout: '',
+      stderr: expect.stringMatching(/^hearsay: unknown member "typo"/),
+    })
+    expect((await ask('remove', 'typo', '--prune', '--json')).code).toBe(3)
+    expect((await runCli(['remove', 'typo', '--prune', '--join', a.node.address])).code).toBe(3)
+    expect(await ask('remove', 'typo', '--prune', '--force')).toEqual({ code: 0, stdout: '', stderr: '' })
+  })
+
+  it('prunes a member that only other members list', async () => {
+    const keeper = await start('keeper', { swim: {} })
+    const earlier = await start('earlier', { join: keeper.node.address, swim: {} })
+    await waitUntil('it has joined', () => keeper.node.member('earlier')?.status === 'alive')
+    await earlier.close()
+    await waitUntil('it has failed', () => keeper.node.member('earlier')?.status === 'failed')
+    const { node, httpAddress = '' } = await start('later', { join: keeper.node.address })
+    await node.ready()
+    expect(node.member('earlier')).toBeUndefined()
+    expect(await runCli(['remove', 'earlier', '--prune', '--http', httpAddress])).toEqual({
+      code: 0,
+      stdout: '',
+      stderr: '',
+    })
+  })
 })
 
 describe('hearsay forget-missing', () => {

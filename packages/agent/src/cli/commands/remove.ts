@@ -1,5 +1,7 @@
 import { Command } from 'commander'
+import { escapeForTerminal } from 'hearsay-common'
 import { addClientOptions, type ClientOptions, createContext } from '../command-context.ts'
+import { CliError, EXIT } from '../exit-codes.ts'
 import { examples } from '../help.ts'
 
 interface RemoveCommandOptions extends ClientOptions {
@@ -23,7 +25,11 @@ export function removeCommand(): Command {
 async function run(name: string, { prune = false, force = false, ...options }: RemoveCommandOptions): Promise<void> {
   const { client, output } = createContext(options)
   const response = await client.remove(name, { prune, force, wan: options.wan })
+  if (response.unlisted && !force) {
+    // The agent has sent the removal anyway, for the members that have not answered.
+    const advice = 'check the name with "hearsay members" or "hearsay doctor", or use --force'
+    const problem = `unknown member "${escapeForTerminal(name)}": no member that has answered lists it or waits for it`
+    throw new CliError(EXIT.notFound, `${problem}; ${advice}`)
+  }
   if (output.mode === 'json') output.json(response)
-  else if (response.unlisted && !force)
-    process.stderr.write(`this agent did not list "${name}", but has told the other members to remove it\n`)
 }

@@ -2,6 +2,7 @@ import { decodeUtf8, encodeUtf8, HearsayError, isVisitor, MAX_DESCRIBED } from '
 import type { BaseNode } from '../../node/base-node.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { VERSION } from '../../node/version.ts'
+import { awaitedMembers } from '../../plugin-api/awaited-members.ts'
 import { log } from '../../plugin-api/context.ts'
 import type { Partition } from '../partition/index.ts'
 import type { Voting } from '../quorum/index.ts'
@@ -11,6 +12,7 @@ import { groupOf, viewDigest } from './view-digest.ts'
 
 /** The findings about missing or rival machines. An agent keeps no keys, so it learns of them only from the members. */
 const QUORUM_CODES: readonly string[] = ['ERR_NO_QUORUM', 'ERR_NO_WITNESS', 'ERR_UNAVAILABLE', 'ERR_FOREIGN_CLUSTER']
+const KNOWS = 'knows '
 
 /** The query for a node's status and a digest of its member list. */
 export const SURVEY = '_hearsay_survey'
@@ -70,9 +72,15 @@ export function viewRequest(groups: readonly number[], after: string): Uint8Arra
 
 /**
  * Tells a visitor this node's findings, and the members that have failed or left. Any member can ask for the part
- * `quorum` instead, which is this node's view of the voters, with its findings about them.
+ * `quorum` instead, which is this node's view of the voters, with its findings about them. The part
+ * `knows NAME` says whether this node lists a member, or waits for it.
  */
-export function describeNode({ node }: PluginContext, part: string, caller: string): string {
+export function describeNode(context: PluginContext, part: string, caller: string): string {
+  const { node } = context
+  if (part.startsWith(KNOWS)) {
+    const name = part.slice(KNOWS.length)
+    return JSON.stringify({ isKnown: node.member(name) !== undefined || context.use(awaitedMembers()).has(name) })
+  }
   if (part === 'quorum') {
     const voting = votingOf(node)
     if (voting === undefined) return '{}'

@@ -1,6 +1,7 @@
 import { BoundedMap, HearsayError, parseAddress, parseIp } from 'hearsay-common'
 import type { PeerId } from '../../core/env.ts'
 import type { Member } from '../../node/api.ts'
+import { awaitedMembers } from '../../plugin-api/awaited-members.ts'
 import type { Context } from '../../plugin-api/context.ts'
 import { trackMissingMembers } from '../../replication/rendezvous/missing-members.ts'
 import type { MissingMembers } from '../../replication/rendezvous/protocol/witness.ts'
@@ -56,6 +57,7 @@ export class ServingGuard {
     // `catalog.isReady` waits for the members that the node has when it joins.
     context.hook('start', () => void context.joined.then(() => this.#readMembers(() => 0)))
     context.diagnose(() => this.#findings())
+    context.use(awaitedMembers()).add(() => this.#awaited)
   }
 
   /**

@@ -3,6 +3,7 @@ import type { KeyResponse } from '../../codec/index.ts'
 import { instanceIn } from '../../node/metadata.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { graceOf } from '../../node/startup/protocol/env.ts'
+import { awaitedMembers } from '../../plugin-api/awaited-members.ts'
 import { fromBase64, toBase64 } from '../../plugin-api/base64.ts'
 import { fingerprint, hasKey, type KeyInput, parseKey } from '../../transport/keyring.ts'
 import { authorize, CHANGE_OPTION_RULES, FINGERPRINT } from './authorization.ts'
@@ -104,6 +105,7 @@ export class NodeKeys {
     if (this.#deprecation === undefined) return
     handOverDeprecation(context, this.#deprecation, keyringManager?.path !== undefined)
     serveOffline(context)
+    context.use(awaitedMembers()).add(() => Object.keys(this.#deprecation?.state?.awaited ?? {}))
   }
 
   /** The fingerprints of this node's keys, primary key first. Empty if encryption is disabled. */

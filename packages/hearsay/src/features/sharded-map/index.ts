@@ -3,6 +3,7 @@ import { MAX_BACKUPS } from '../../core/placement.ts'
 import { unpackTraceContext } from '../../core/trace-context.ts'
 import { lifecycleOf } from '../../node/leave.ts'
 import type { Plugin } from '../../node/plugin.ts'
+import { awaitedMembers } from '../../plugin-api/awaited-members.ts'
 import { resolveCodec } from '../../plugin-api/codec.ts'
 import { dataDirectory } from '../../plugin-api/data-directory.ts'
 import { diskMonitor } from '../../plugin-api/disk-monitor.ts'
@@ -88,6 +89,8 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
       lifecycleOf(context.node).needsQuorum = () => [...maps.values()].some(({ requiresQuorum }) => requiresQuorum)
       replication.on('member-joined', watchExits)
       voting.onDiscard((missing) => maps.forEach(({ holder }) => holder.onDiscard(missing)))
+      const awaited = context.use(awaitedMembers())
+      awaited.add(() => [...maps.values()].flatMap(({ holder }) => holder.shards.awaited.map(({ name }) => name)))
       const serve: Serve = ({ map, key, trace, needsMerge, batch: bytes }, from, later) => {
         let batch: Batch
         try {
