@@ -70,13 +70,7 @@ class Judge {
       end === 'reported' ? [{ kind: 'crash', client, from: endedAt, to: exitedAt + REPORT_MS }] : [],
     )
     const partitions = this.#of('partition')
-    const mayGiveUp = setup.requireQuorum && setup.hasDisks !== true
-    const givenUp = partitions.flatMap((fault): Fault[] =>
-      mayGiveUp && fault.to - fault.from >= GIVE_UP_MS
-        ? [{ ...fault, kind: 'crash', from: fault.from + GIVE_UP_MS }]
-        : [],
-    )
-    const absences = [...this.#of('crash', 'pause'), ...reported, ...givenUp]
+    const absences = [...this.#of('crash', 'pause'), ...reported, ...this.#givenUp()]
     const isOutage = (fault: Fault): boolean => {
       const absent = new Set(absences.filter((other) => overlap(other, fault)).map(({ client }) => client))
       const others = members.filter((member, client) => !absent.has(client) && isReady(member, fault.from))
@@ -89,6 +83,24 @@ class Judge {
     )
     const paused = outages.filter(({ kind }) => kind === 'pause')
     this.#splits = setup.requireQuorum ? [] : joined([...partitions, ...paused])
+  }
+
+  /**
+   * Returns a crash for each long partition that has cut more members off than there are backups. A member without a disk
+   * has no quorum by itself, so only a side of several members can give the others up.
+   */
+  #givenUp(): Fault[] {
+    const { members, setup } = this.#history
+    if (!setup.requireQuorum || setup.hasDisks === true) return []
+    const long = this.#of('partition').filter(({ peer, from, to }) => peer !== undefined && to - from >= GIVE_UP_MS)
+    const cutOff = long.flatMap((fault) => [fault, { ...fault, client: fault.peer ?? -1, peer: fault.client ?? -1 }])
+    return cutOff.flatMap((fault) => {
+      const atOnce = cutOff.filter((other) => other.peer === fault.peer && overlap(other, fault))
+      const missing = new Set(atOnce.map(({ client }) => client))
+      const side = members.filter((member, client) => !missing.has(client) && member.startedAt <= fault.to)
+      const mayLoseKeys = missing.size > setup.backups && side.length > 1
+      return mayLoseKeys ? { ...fault, kind: 'crash' as const, from: fault.from + GIVE_UP_MS } : []
+    })
   }
 
   mayReportLoss(at: number): boolean {

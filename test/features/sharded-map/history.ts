@@ -51,6 +51,8 @@ export interface Fault {
   readonly kind: 'crash' | 'pause' | 'partition' | 'minority' | 'delay' | 'reset' | 'no disk'
   /** The member that crashed or paused. */
   readonly client?: number
+  /** The member that `client` could not reach, if a partition has separated the two for all of the time. */
+  readonly peer?: number
   readonly from: number
   readonly to: number
 }

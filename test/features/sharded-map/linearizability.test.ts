@@ -150,6 +150,24 @@ describe('the checker', () => {
     expect(judge(rows, faults)).toHaveLength(1)
   })
 
+  describe('with requireQuorum, and without disks,', () => {
+    const LONG = { kind: 'partition', from: 1000, to: 90_000 } as const
+    const cutOff = (minority: readonly number[], to: number = LONG.to): Fault[] =>
+      minority.flatMap((client) => [2, 3, 4].map((peer) => ({ ...LONG, client, peer, to })))
+
+    it.each<[string, number, Fault[]]>([
+      ['accepts a loss once more members than backups have been cut off for a minute', 0, cutOff([0, 1])],
+      ['rejects a loss after less than a minute', 1, cutOff([0, 1], 50_000)],
+      ['rejects a loss while one member is cut off', 1, [...cutOff([0]), { ...LONG, client: 0, peer: 1 }]],
+      ['rejects a loss after a long series of short partitions', 1, [LONG]],
+    ])('%s', (_, violations, faults) => {
+      const history = new MapHistory({ backups: 1, requireQuorum: true })
+      history.members.push(...Array.from({ length: 5 }, () => ({ startedAt: 0, readyAt: 0 })))
+      history.losses.push(70_000)
+      expect([...mapViolations(history, faults, 100_000)]).toHaveLength(violations)
+    })
+  })
+
   it('rejects two sides with requireQuorum', () => {
     expect(
       judge(

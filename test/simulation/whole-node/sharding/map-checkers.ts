@@ -51,6 +51,7 @@ function faultsOf(history: History): Fault[] {
     ...timeline.causes.map((cause) => ({
       kind: kindOf(cause),
       client: processes.indexOf(cause.a),
+      ...(cause.kind === 'partition' && { peer: processes.indexOf(cause.b) }),
       from: cause.from,
       to: cause.to,
     })),
