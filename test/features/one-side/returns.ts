@@ -166,9 +166,12 @@ for (const firstName of ['a', 'b']) {
     await trial.start(stopped)
     await trial.net.advance(MINUTE)
     await trial.refuses([stopped])
+    assert.equal(trial.losses, 0, 'a loss was reported before the takeover')
     await takeOver(trial, stopped)
     await trial.serves([stopped])
-    trial.losses = 0 // it reports one if it has heard, as it stopped, that the other began a view without it
+    // If its vote has recorded a view without it, it knows that the other may have changed its keys, and must say so.
+    assert.ok(trial.losses <= stopped.workers.length, `the takeover has caused ${trial.losses} reports`)
+    trial.losses = 0
     await recover(trial)
   }
 

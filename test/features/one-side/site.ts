@@ -24,6 +24,8 @@ export interface Worker {
   readonly probes: Probes
   /** Whether a load balancer sends it requests: from the time that it is first ready, until it begins to stop. */
   takesRequests: boolean
+  /** When it last warned with each code. */
+  readonly warnedAt: Map<string, number>
 }
 
 /** How a machine differs from a server with a data directory. */
@@ -113,7 +115,8 @@ export class Site {
     node.on('warning', ({ code, message }) => this.warnings.push({ machine, code, message }))
     const map = options.isWitness === true ? undefined : node.shardedMap<number>('shop', options.map)
     const probes = createProbes(node, { waitFor: map === undefined ? [] : [map] })
-    const worker = { machine, node, map, probes, takesRequests: false }
+    const worker = { machine, node, map, probes, takesRequests: false, warnedAt: new Map<string, number>() }
+    node.on('warning', ({ code }) => worker.warnedAt.set(code, this.net.now))
     map?.on('loss', () => this.losses++)
     map?.ready({ timeoutMs: Infinity }).then(
       () => (worker.takesRequests = machine.workers.includes(worker)),

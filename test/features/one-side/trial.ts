@@ -14,6 +14,8 @@ const MISSING: RegExp = /no quorum.*hearsay take-over/
 
 const REQUEST_INTERVAL_MS = 100
 const PROMPT_MS = 100
+/** For how long the calls of a member without a quorum may wait. */
+const OUTAGE_MS = 30 * SECOND
 
 /** One scripted situation. It throws if the cluster does not behave as it must. */
 export type Scenario = (trial: Trial) => Promise<void>
@@ -139,7 +141,14 @@ export class Trial extends Site {
       )
     for (const worker of workersOf(machines)) {
       const state = await describe(worker)
-      assert.equal((await this.tryKeys(worker)).length, 2 * KEYS.length, `${state}, and has answered some calls`)
+      // An outage is reported after it has begun, so its calls stop waiting within this time.
+      const waitMs =
+        (worker.warnedAt.get('ERR_NO_QUORUM') ?? worker.warnedAt.get(code) ?? -Infinity) + OUTAGE_MS - this.net.now
+      if (waitMs > 0) {
+        const deadline = this.net.now + waitMs + PROMPT_MS
+        assert.equal((await this.tryKeys(worker)).length, 2 * KEYS.length, `${state}, and has answered some calls`)
+        assert.ok(this.net.now <= deadline, `${state}, and its calls wait beyond the outage's first 30 seconds`)
+      }
       const startedAt = this.net.now
       const errors = await this.tryKeys(worker)
       this.assertRight()

@@ -219,6 +219,7 @@ for (const hasDataDir of [true, false]) {
     trial.isolate(first)
     await trial.net.advance(2 * MINUTE)
     if (hasDataDir || trial.size === 1) await trial.waitsReady([first, second])
+    else await trial.refuses([second])
     await trial.stopLoad()
     remove(trial, first)
     await trial.net.advance(90 * SECOND)
