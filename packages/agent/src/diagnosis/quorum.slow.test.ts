@@ -114,6 +114,20 @@ describe('a name that no member lists', () => {
     const { isKnown } = await forgetMembers(await startWithUnavailableKeys())
     expect([await isKnown('c'), await isKnown('typo')]).toEqual([true, false])
   })
+
+  it('is known while it is a missing witness, which a removal ends', async () => {
+    const pair = await startPair()
+    const { net, examine } = pair
+    const third = await net.createNode({ name: 'w', join: 'a', plugins: [witness()] })
+    await net.advance(10_000)
+    await net.settle(third.leave())
+    await net.advance(10_000)
+    const { agent, isKnown } = await forgetMembers(pair)
+    expect(await isKnown('w')).toBe(true)
+    await net.settle(agent.remove('w', { prune: true }))
+    await net.advance(10_000)
+    expect(await examine('hearsay-visitor-1', 'b')).toMatchObject([{ verdict: 'ok' }])
+  })
 })
 
 describe('findDivision', () => {

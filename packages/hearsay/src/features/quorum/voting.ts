@@ -6,6 +6,7 @@ import type { QuorumLease, ViewRecord, ViewRegister } from '../../core/ports.ts'
 import { lifecycleOf } from '../../node/leave.ts'
 import type { MountedProtocol } from '../../node/plugin.ts'
 import { graceOf } from '../../node/startup/protocol/env.ts'
+import { awaitedMembers } from '../../plugin-api/awaited-members.ts'
 import type { Context } from '../../plugin-api/context.ts'
 import type { Quorum, QuorumState, QuorumVoter } from './api.ts'
 import { Attachment } from './attachment.ts'
@@ -424,6 +425,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
       return this.#update()
     })
     context.diagnose(() => this.#findings())
+    context.use(awaitedMembers()).add(() => layer.attendance.missingWitnesses)
     context.hook('leaving', onLeaving)
     context.hook('drain', ({ signal }) => (this.#role === ROLES.witness ? this.depart(signal, false) : undefined))
     lifecycleOf(node).beforeServers.set(this, onLeaving) // the process may be killed before its requests have ended
