@@ -15,6 +15,8 @@ export const GIVE_UP_MS: { readonly diskless: number; readonly disk: number } = 
 }
 /** A lease certainly lasts for `minMs` after the last contact with a quorum, and has certainly ended after `maxMs`. */
 const LEASE = { minMs: 2 * SECOND, maxMs: 5.5 * SECOND } as const
+/** An exit shows only if its host stays reachable for long enough to refuse a connection. */
+const REFUSAL_MS = 1
 /** A side that has answered no call for this long does not serve. */
 const IDLE_MS = 15 * SECOND
 /** A fault hinders a handover for this long after its end. */
@@ -107,8 +109,11 @@ export class Machines {
     if (cause === 'power' || machine.hasDisk) return
     for (const observer of this.all) {
       const hasLease = this.#now - observer.quorateAt < LEASE.minMs
-      const isWatching = awakeOn(observer).some(({ instance }) => areConnected(instance.host, process.instance.host))
-      if (hasLease && isWatching) observer.seenExits.add(machine)
+      const isWatching = (): boolean =>
+        observer.processes.some(({ instance }) => areConnected(instance.host, process.instance.host))
+      if (!hasLease || !isAwake(observer) || !isWatching()) continue
+      observer.seenExits.add(machine)
+      this.#platform.datacenter.net.setTimeout(() => isWatching() || observer.seenExits.delete(machine), REFUSAL_MS)
     }
   }
 
