@@ -56,14 +56,15 @@ function countListedDead({ processes, platform }: Trial): number {
 
 /**
  * Returns whether the running processes see what a minority sees that is cut off, and must wait: DNS lists a missing
- * machine, or no more processes have started than have been stopped or killed.
+ * machine, or no more new machines have started than processes have been stopped or killed.
  */
 function looksCutOff(trial: Trial): boolean {
   const servedAt = trial.workload.calls.findLast(isAnswered)?.end ?? 0
-  const newcomers = trial.processes.filter(({ readyAt }) => readyAt === Infinity)
-  const ended = trial.datacenter.processes.filter(
-    ({ readyAt, exit }) => readyAt < Infinity && exit?.cause !== 'power' && (exit?.at ?? 0) > servedAt - AGREEMENT_MS,
+  const members = trial.datacenter.processes.filter(({ readyAt }) => readyAt < Infinity)
+  const newcomers = trial.processes.filter(
+    (process) => !members.some((member) => member === process || (member.disk ?? member) === process.disk),
   )
+  const ended = members.filter(({ exit }) => exit?.cause !== 'power' && (exit?.at ?? 0) > servedAt - AGREEMENT_MS)
   return countListedDead(trial) > 0 || newcomers.length <= ended.length
 }
 
