@@ -90,15 +90,24 @@ describe('the directory of a sole server at a new address', () => {
     expect(copy.node.findings()).toMatchObject([{ code: 'ERR_FOREIGN_CLUSTER' }])
   })
 
+  it('needs no wait in a second container beside one that serves from it, even if DNS fails', async () => {
+    const site = await Site.open('disk', 1)
+    site.lookUp = () => []
+    const sibling = await site.add({ disk: site.net.disk(site.at(0).node) })
+    expect(await timeToReady(site, sibling)).toBeLessThan(2000)
+  })
+
   it.for([
-    ['has dropped the old address', false, 2000],
-    ['still lists the old address', true, 7000],
-  ] as const)('serves after a move, if DNS %s', async ([, isListed, withinMs]) => {
+    ['has dropped the old address', 2000],
+    ['still lists the old address', 7000],
+    ['fails', 7000],
+  ] as const)('serves after a move, if DNS %s', async ([dns, withinMs]) => {
     const site = await Site.open('disk', 1)
     const former = site.at(0)
     const disk = site.net.disk(former.node)
     site.net.cutPower(former.node)
-    if (!isListed) site.listed.delete(former)
+    if (dns === 'has dropped the old address') site.listed.delete(former)
+    if (dns === 'fails') site.lookUp = () => []
     const moved = await site.add({ disk: disk.clone() })
     expect(await timeToReady(site, moved)).toBeLessThan(withinMs)
     expect(await site.read(moved)).toEqual(ALL_SESSIONS)

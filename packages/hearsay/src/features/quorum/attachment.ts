@@ -3,7 +3,7 @@ import type { Context } from '../../plugin-api/context.ts'
 import { type DataDirectory, dataDirectory } from '../../plugin-api/data-directory.ts'
 import { awaitsCluster } from '../../plugin-api/durable-folder.ts'
 import { MAY_BE_COPY, OLDER_PROCESS, type Problem } from './describe.ts'
-import { awaitOriginal, isMovedSoleVoter } from './moved-voter.ts'
+import { awaitOriginal, movedSoleVoter } from './moved-voter.ts'
 import type { LedgerState } from './protocol/messages.ts'
 import type { QuorumLayer } from './protocol/quorum-layer.ts'
 import { type Machine, STORAGES } from './protocol/roster.ts'
@@ -138,9 +138,7 @@ export class Attachment {
       this.#files = new VoteFiles(host.files, this.#data, settings.dataDir, Number.parseInt(node.instance, 16), run)
       await this.#awaitOlderProcesses(this.#files)
       stored = await this.#files.load(identity.id)
-      if (settings.join.length > 0 && isMovedSoleVoter(this.machine, stored)) {
-        await awaitOriginal(context, this.machine.host, () => this.#wait(MAY_BE_COPY))
-      }
+      if (settings.join.length > 0) await this.#awaitOriginal(stored)
     }
     if (node.isClosed) return
     this.state = this.#files === undefined ? 'open' : 'checking'
@@ -157,6 +155,12 @@ export class Attachment {
       this.#wait(OLDER_PROCESS)
       await new Promise<void>((resolve) => host.schedule(POLL_MS, resolve))
     }
+  }
+
+  async #awaitOriginal(stored: readonly LedgerState[]): Promise<void> {
+    const former = movedSoleVoter(this.machine, stored, await this.#data.running())
+    if (former !== undefined)
+      await awaitOriginal(this.#context, this.machine.host, former, () => this.#wait(MAY_BE_COPY))
   }
 
   /** From `reading` to `waiting`. */

@@ -6,28 +6,41 @@ import type { Context } from '../../plugin-api/context.ts'
 import { GIVE_UP_MS } from './protocol/attendance.ts'
 import { compareRosters } from './protocol/ledger.ts'
 import type { LedgerState } from './protocol/messages.ts'
-import type { Machine } from './protocol/roster.ts'
+import type { Machine, Voter } from './protocol/roster.ts'
 
 /** The time between two looks at the seeds, in milliseconds. */
 const POLL_MS = 250
 
-/** Returns whether a directory's ledgers make it the only voter, on another host than its present one. */
-export function isMovedSoleVoter(own: Pick<Machine, 'id' | 'host'>, stored: readonly LedgerState[]): boolean {
+/**
+ * Returns this machine as its ledgers know it, if it is the only voter, and has voted on another host.
+ * @param running - The processes that run on its directory. One that has asked for a lease has already settled the matter.
+ */
+export function movedSoleVoter(
+  own: Pick<Machine, 'id' | 'host'>,
+  stored: readonly LedgerState[],
+  running: ReadonlySet<number> | undefined,
+): Voter | undefined {
+  if (stored.some(({ holders }) => holders.some(({ instance }) => running?.has(instance) === true))) return undefined
   const latest = stored
     .map(({ roster }) => roster)
     .sort(compareRosters)
     .at(-1)
   const [voter, other] = latest?.voters ?? []
-  return other === undefined && voter?.id === own.id && voter.host !== own.host
+  return other === undefined && voter?.id === own.id && voter.host !== own.host ? voter : undefined
 }
 
 /**
  * Resolves once no seed is likely to be this machine's original, or a member of its cluster, that has yet to answer. A seed
- * that hangs or cannot be looked up gets a minute. One without any sign of life gets only the grace period, because DNS
- * lists a pod's former address for a while after every move.
+ * that accepts connections gets a minute. Any other gets only the grace period, because DNS lists a pod's former address
+ * for a while after every move. While a lookup fails, the machine's former address stands in for the seeds.
  * @param onLongWait - Called when the wait has outlasted the grace period.
  */
-export async function awaitOriginal(context: Context, ownHost: string, onLongWait: () => void): Promise<void> {
+export async function awaitOriginal(
+  context: Context,
+  ownHost: string,
+  former: Voter,
+  onLongWait: () => void,
+): Promise<void> {
   const { host, membership, node, settings } = context
   const { seeding } = membership
   const graceMs = graceOf(settings.swim)
@@ -37,9 +50,9 @@ export async function awaitOriginal(context: Context, ownHost: string, onLongWai
   while (!node.isClosed && host.now() < Math.min(seenAt + graceMs, startedAt + GIVE_UP_MS.diskless)) {
     if (host.now() - startedAt >= graceMs) onLongWait()
     await new Promise<void>((resolve) => host.schedule(POLL_MS, resolve))
-    const silent = seeding.silent()?.filter(isElsewhere)
-    if (silent?.length === 0) return
-    const mayRun = silent === undefined || (await Promise.all(silent.map((one) => seeding.hangs(one)))).includes(true)
-    if (mayRun) seenAt = host.now()
+    const silent = (seeding.silent() ?? [former.address]).filter(isElsewhere)
+    if (silent.length === 0) return
+    const areRunning = await Promise.all(silent.map((address) => seeding.hangs(address)))
+    if (areRunning.includes(true)) seenAt = host.now()
   }
 }

@@ -23,7 +23,7 @@ export interface Seeding {
   unanswered(mayHaveDisks: boolean): string[]
   /** Returns the addresses of the silent seeds. It is undefined if a lookup has failed, or a seed has refused the key. */
   silent(): string[] | undefined
-  /** Resolves with whether a seed has not answered, although a process listens at its address. */
+  /** Resolves with whether a process listens at an address, although it has not answered this node. */
   hangs(address: string): Promise<boolean>
   /** Resolves the entries of the option `join` again. */
   lookUp(): void

@@ -197,9 +197,10 @@ export class Seeds implements Seeding {
   }
 
   async hangs(address: string): Promise<boolean> {
-    const status = this.#startup?.seeds.outcomes.find((outcome) => outcome.address === address)?.status
-    const isUnanswered = status === 'silent' || status === 'pending'
-    return isUnanswered && !this.#isStopped && (await isListening(this.#host, this.#peerAt(address) as PeerId))
+    const peer = this.#peerAt(address)
+    const status = this.#startup?.seeds.outcomes.find((outcome) => outcome.address === address)?.status ?? 'pending'
+    const isUnanswered = (status === 'silent' || status === 'pending') && !this.#context.swim.layer.isAliveAt(peer)
+    return peer !== undefined && isUnanswered && !this.#isStopped && (await isListening(this.#host, peer))
   }
 
   lookUp(): void {
