@@ -112,6 +112,8 @@ export class ScriptedProcess {
       group: hasDirectory ? String(this.instance) : '',
       startedAt: Math.floor(this.#startedAt / 1000),
       isOpen: true,
+      hasMoved: false,
+      awaitsSeeds: false,
       role: this.#role,
       unfitness: this.isLeaving ? UNFITNESS.gone : UNFITNESS.none,
     }

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { shardedMap } from '../../../packages/hearsay/src/plugins.ts'
 import type { MemoryDisk } from '../../../packages/hearsay/src/testing/index.ts'
 import { ALL_SESSIONS, type Machine, SESSIONS, Site } from './cases-site.ts'
 
@@ -31,6 +32,16 @@ describe('a new container whose only seed does not answer, and is then dropped f
     site.net.resume(site.at(0).node)
     await timeToReady(site, site.at(1))
     expect(await site.read(site.at(1))).toEqual(ALL_SESSIONS)
+  })
+
+  it('keeps another new container, which has never seen the seed, from founding a cluster', async () => {
+    const site = await startBeside('pause')
+    const second = await site.add()
+    await site.net.advance(45_000)
+    site.net.resume(site.at(0).node)
+    expect(second.node.quorum.status().voters).toEqual([])
+    await timeToReady(site, second)
+    expect(await site.read(second)).toEqual(ALL_SESSIONS)
   })
 
   it('founds a cluster once the seed has hung for a minute', async () => {
@@ -76,14 +87,53 @@ describe('the directory of a sole server at a new address', () => {
     await expectToJoin(site, image, () => (site.lookUp = lookUp))
   })
 
-  it('does not serve again after it has met its original', async () => {
+  it('serves no old key if its original hangs, is killed, and restarts', async () => {
     const [site, image] = await takeImage()
     const original = site.at(0)
+    const disk = site.net.disk(original.node)
+    site.net.pause(original.node)
+    const copy = await site.add({ disk: image })
+    await site.net.advance(10_000)
+    site.net.crash(original.node)
+    await site.net.advance(3000)
+    await site.restart(original, disk)
+    await timeToReady(site, copy)
+    for (const machine of [original, copy]) expect(await site.read(machine)).toEqual({ found: 0, errors: 0 })
+  })
+
+  /** Lets the image serve by itself, and then meet its original. */
+  async function meetLate(): Promise<[Site, Machine, Machine]> {
+    const [site, image] = await takeImage()
+    const { lookUp } = site
     site.lookUp = (asker) => [asker]
     const copy = await site.add({ disk: image })
     await timeToReady(site, copy)
-    await site.net.settle(copy.node.join(original.node.address))
-    await site.net.advance(10_000)
+    site.lookUp = lookUp
+    await site.net.advance(40_000)
+    return [site, site.at(0), copy]
+  }
+
+  it('does not displace its original at a restart, after it has met it', async () => {
+    const [site, original] = await meetLate()
+    const disk = site.net.disk(original.node)
+    await site.net.settle(original.map.set(SESSIONS[0] as string, 'signed in'))
+    await site.net.settle(original.node.leave())
+    await site.restart(original, disk)
+    await timeToReady(site, original)
+    expect(await site.read(original)).toEqual({ found: 1, errors: 0 })
+  })
+
+  it('serves no old key in a new worker, after it has met its original', async () => {
+    const [site, original, copy] = await meetLate()
+    site.net.crash(original.node)
+    await site.net.advance(5000)
+    const worker = await site.add({ disk: site.net.disk(copy.node) })
+    await site.net.advance(30_000)
+    expect((await site.read(worker)).found).toBe(0)
+  })
+
+  it('does not serve again after it has met its original', async () => {
+    const [site, original, copy] = await meetLate()
     await site.net.settle(original.node.leave())
     await site.net.advance(60_000)
     expect(await site.read(copy)).toEqual({ found: 0, errors: SESSIONS.length })
@@ -156,6 +206,35 @@ describe('a group that stays smaller than it was', () => {
     await site.restart(site.at(3))
     await site.net.advance(600_000)
     expect(await site.read(site.at(4))).toEqual(WAITING)
+  })
+
+  it('takes no process for a new machine that was down when the outage began', async () => {
+    const site = await Site.open('memory', 5)
+    site.net.crash(site.at(3).node)
+    await site.net.advance(30_000)
+    for (const victim of site.machines.slice(0, 3)) {
+      site.net.cutPower(victim.node)
+      site.listed.delete(victim)
+    }
+    await site.net.advance(10_000)
+    await site.restart(site.at(3))
+    await site.net.advance(400_000)
+    expect(await site.read(site.at(4))).toEqual(WAITING)
+  })
+
+  it('takes no earlier member for a new machine when it opens its first map', async () => {
+    const site = await Site.open('memory', 4)
+    const late = await site.net.createNode({ name: 'late', join: site.at(0).node.address, plugins: [shardedMap()] })
+    late.on('warning', () => {})
+    await site.net.advance(10_000)
+    for (const victim of site.machines.slice(0, 3)) {
+      site.net.cutPower(victim.node)
+      site.listed.delete(victim)
+    }
+    await site.net.advance(10_000)
+    late.shardedMap('sessions')
+    await site.net.advance(400_000)
+    expect(await site.read(site.at(3))).toEqual(WAITING)
   })
 
   it('takes no restarted process for a new machine, if that process had no vote', async () => {

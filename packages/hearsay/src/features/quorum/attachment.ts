@@ -37,7 +37,9 @@ export class Attachment {
   state: AttachmentState = 'reading'
   machine: Omit<Machine, 'isWitness'>
   /** See `Status.startedAt`. */
-  readonly startedAt: number
+  startedAt = 0
+  /** See `Status.hasMoved`. */
+  hasMoved = false
   /** Why this process cannot vote. It is set exactly in the states `waiting` and `failed`. */
   problem: Problem | undefined
   readonly #context: Context
@@ -58,7 +60,6 @@ export class Attachment {
     this.#data = context.use(dataDirectory)
     this.#layer = layer
     this.#owner = owner
-    this.startedAt = Math.max(0, Math.floor(host.wallClock() / 1000))
     this.machine = {
       id: Number.parseInt(node.instance, 16),
       name: node.name,
@@ -108,6 +109,7 @@ export class Attachment {
       return void (hasWaited && this.#guard(() => this.#replaceIdentity(original.name)))
     if (isIdle ? !this.#isWanted : !hasWaited) return
     this.state = 'open'
+    this.hasMoved = false
     this.#opening.resolve()
     this.#owner.onChange()
   }
@@ -143,6 +145,7 @@ export class Attachment {
     if (node.isClosed) return
     this.state = this.#files === undefined ? 'open' : 'checking'
     this.problem = undefined
+    this.startedAt = Math.max(0, Math.floor(host.wallClock() / 1000))
     if (this.state === 'open') this.#opening.resolve()
     this.#owner.attach(this.#files, stored)
     if (stored.length > 0) await this.checkLocks()
@@ -159,6 +162,7 @@ export class Attachment {
 
   async #awaitOriginal(stored: readonly LedgerState[]): Promise<void> {
     const former = movedSoleVoter(this.machine, stored, await this.#data.running())
+    this.hasMoved = former !== undefined
     if (former !== undefined)
       await awaitOriginal(this.#context, this.machine.host, former, () => this.#wait(MAY_BE_COPY))
   }

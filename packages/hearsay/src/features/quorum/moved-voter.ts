@@ -1,9 +1,8 @@
 /** A sole voter at a new address has either moved, or runs on a copy of its directory. */
 import { parseAddress } from 'hearsay-common'
-import { isSameMachine } from '../../core/machine.ts'
 import { graceOf } from '../../node/startup/protocol/env.ts'
 import type { Context } from '../../plugin-api/context.ts'
-import { GIVE_UP_MS } from './protocol/attendance.ts'
+import { GIVE_UP_MS, RESTART_MS } from './protocol/attendance.ts'
 import { compareRosters } from './protocol/ledger.ts'
 import type { LedgerState } from './protocol/messages.ts'
 import type { Machine, Voter } from './protocol/roster.ts'
@@ -30,9 +29,12 @@ export function movedSoleVoter(
 }
 
 /**
- * Resolves once no seed is likely to be this machine's original, or a member of its cluster, that has yet to answer. A seed
- * that accepts connections gets a minute. Any other gets only the grace period, because DNS lists a pod's former address
- * for a while after every move. While a lookup fails, the machine's former address stands in for the seeds.
+ * Waits for the seeds that may be this machine's original, or members of its cluster.
+ *
+ * - A seed that accepts connections gets up to a minute. That includes the time to restart, if it is killed meanwhile.
+ * - Any other gets only the grace period, because DNS lists a pod's former address for a while after every move.
+ * - While a lookup fails, the machine's former address stands in for the seeds.
+ *
  * @param onLongWait - Called when the wait has outlasted the grace period.
  */
 export async function awaitOriginal(
@@ -45,14 +47,20 @@ export async function awaitOriginal(
   const { seeding } = membership
   const graceMs = graceOf(settings.swim)
   const startedAt = host.now()
-  const isElsewhere = (address: string): boolean => !isSameMachine(parseAddress(address), { host: ownHost })
-  let seenAt = startedAt
-  while (!node.isClosed && host.now() < Math.min(seenAt + graceMs, startedAt + GIVE_UP_MS.diskless)) {
+  const isElsewhere = (address: string): boolean => parseAddress(address).host !== ownHost
+  const isMember = (address: string): boolean =>
+    node.members().some((member) => member.address === address && member.status === 'alive')
+  /** The seeds that have last accepted a connection without answering. */
+  let hung: string[] = []
+  let endsAt = startedAt + graceMs
+  while (!node.isClosed && host.now() < Math.min(endsAt, startedAt + GIVE_UP_MS.diskless)) {
     if (host.now() - startedAt >= graceMs) onLongWait()
     await new Promise<void>((resolve) => host.schedule(POLL_MS, resolve))
     const silent = (seeding.silent() ?? [former.address]).filter(isElsewhere)
-    if (silent.length === 0) return
+    if (silent.length === 0 && hung.every(isMember)) return
     const areRunning = await Promise.all(silent.map((address) => seeding.hangs(address)))
-    if (areRunning.includes(true)) seenAt = host.now()
+    if (!areRunning.includes(true)) continue
+    hung = silent.filter((_, i) => areRunning[i])
+    endsAt = host.now() + RESTART_MS
   }
 }

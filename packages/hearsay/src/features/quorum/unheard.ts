@@ -23,6 +23,19 @@ export class Unheard {
     this.#startedAt = context.host.now()
   }
 
+  /**
+   * Whether this node asks the others to found no cluster. Their lookups may already omit a seed that hangs. It asks for
+   * only a minute, because their `join` may differ on purpose.
+   */
+  get awaitsSeeds(): boolean {
+    return !this.#hasWaited && this.#context.membership.seeding.unanswered(false).length > 0
+  }
+
+  /** Whether another member asks this node to found no cluster. */
+  get isVetoed(): boolean {
+    return this.#layer.peers.known.some(({ status }) => status.awaitsSeeds)
+  }
+
   /** Returns their names and addresses. @param own - The machine of this node. */
   list(own: Machine): string[] {
     const { membership } = this.#context
@@ -43,14 +56,18 @@ export class Unheard {
    * silent machine, and are more. A platform keeps listing the containers of a dead host, so those never answer.
    */
   areReplaced(own: Machine): boolean {
-    const { host, membership } = this.#context
+    const { membership } = this.#context
     const { processes, serving } = this.#layer.attendance
     const seeds = membership.seeding.silent()
-    const hasWaited = host.now() - this.#startedAt >= GIVE_UP_MS.diskless
     const mayBeRunning = seeds === undefined || this.#peers.incompatible.length + this.formerVoters.length > 0
-    if (!hasWaited || mayBeRunning || ![own, ...processes.map(({ machine }) => machine)].every(isDiskless)) return false
+    const areDiskless = [own, ...processes.map(({ machine }) => machine)].every(isDiskless)
+    if (!this.#hasWaited || mayBeRunning || !areDiskless) return false
     const silent = new Set([...seeds, ...this.#silent.map(({ peer }) => membership.addressOf(peer))])
     return serving.size > silent.size
+  }
+
+  get #hasWaited(): boolean {
+    return this.#context.host.now() - this.#startedAt >= GIVE_UP_MS.diskless
   }
 
   /** The silent members that have not left, and whose exit no member has proven. */

@@ -91,7 +91,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
           isWatched: (peer) => liveness.isWatched(peer),
           isAlone: () => swim.layer.liveCount === 1,
           hasHeardAll: () => this.#hasHeardAll,
-          mayFound: () => this.#hasHeardAll || (this.#hasJoined && this.#unheard.areReplaced(this.#machine)),
+          mayFound: () => this.#mayFound,
           isListed: () => this.#listing.isListed,
           isOnlyLiveListed: () => this.#listing.isOnlyLive,
           isOnlyWitness: () => this.#witness === 'only',
@@ -348,19 +348,34 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     return Math.max(attendance.longestListedSilenceMs, regrowth.grownForMs) >= GIVE_UP_MS.disk - 2 * OUTAGE_MS
   }
 
+  get #mayFound(): boolean {
+    if (this.#hasHeardAll && !this.#unheard.isVetoed) return true
+    return this.#hasJoined && this.#unheard.areReplaced(this.#machine)
+  }
+
   get #hasHeardAll(): boolean {
     return this.#hasJoined && this.#unheard.list(this.#machine).length === 0
   }
 
   /** Renews {@link #machine}, and returns the fields of the status that this node decides. */
   #describeSelf(): OwnStatus {
-    const { machine, group, startedAt, state } = this.#attachment
+    const { machine, group, startedAt, hasMoved, state } = this.#attachment
     const isWitness = this.#role === ROLES.witness
     const hasChanged = machine.id !== this.#machine.id || isWitness !== this.#machine.isWitness
     if (hasChanged) this.#machine = { ...machine, isWitness }
     const isDone = this.#role === ROLES.member && this.#need !== 'lease'
     const unfitness = Math.max(this.#unfitness, isDone ? UNFITNESS.leaving : UNFITNESS.none)
-    return { machine: this.#machine, group, startedAt, isOpen: state === 'open', role: this.#role, unfitness }
+    const awaitsSeeds = this.cluster === 0 && this.#role === ROLES.member && this.#unheard.awaitsSeeds
+    return {
+      machine: this.#machine,
+      group,
+      startedAt,
+      isOpen: state === 'open',
+      hasMoved,
+      role: this.#role,
+      unfitness,
+      awaitsSeeds,
+    }
   }
 
   /** A sole voter accepts every change. One that has missed several has served from an old copy of its directory. */
@@ -409,7 +424,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     this.#mounted.on('member-gone', ({ member }) => {
       for (const one of liveness.silent) if (one.name === member.node && this.#role !== ROLES.idle) liveness.check(one)
     })
-    membership.seeding.onOutcome(() => this.term > 0 || wake())
+    membership.seeding.onOutcome(() => this.term > 0 || this.#role === ROLES.idle || this.#update())
     membership.seeding.onLookup((lookup) => {
       this.#listing.onLookup(lookup)
       this.#listing.poll()

@@ -10,8 +10,8 @@ export const GIVE_UP_MS: { readonly diskless: number; readonly disk: number } = 
   disk: 10 * OUTAGE_MS,
 }
 
-/** How long a container may take to restart its exited processes, in milliseconds. */
-const RESTART_MS = OUTAGE_MS / 2
+/** How long a machine may take to restart its exited processes, in milliseconds. */
+export const RESTART_MS: number = OUTAGE_MS / 2
 
 type Stored = Pick<Machine, 'id' | 'storage'>
 

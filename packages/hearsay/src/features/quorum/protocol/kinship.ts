@@ -6,7 +6,7 @@ import type { Takeover } from './roster.ts'
 /**
  * Updates the kinship of some peers.
  * @param takeover - The one in this process's roster.
- * @returns The peer on whose directory's copy this process runs, if any.
+ * @returns The peer that shows this process's directory to be a copy: its original, or a worker that has met that.
  */
 export function reviewKinship(
   self: Description,
@@ -15,9 +15,13 @@ export function reviewKinship(
 ): KnownPeer | undefined {
   const all = [self, ...peers.map(({ status }) => status)]
   const byMachine = Map.groupBy(all, ({ machine }) => machine.id)
-  // A new worker is no copy beside the older workers of its own directory.
-  const isCopyOf = (one: Description, other: Description): boolean =>
-    areTwins(one, other) && yieldsTo(seniorOf(one, byMachine), seniorOf(other, byMachine))
+  // The verdict of one worker holds for its whole directory, and outlasts the original.
+  const isKnownCopy = (one: Description): boolean => siblingsOf(one, byMachine).some((sibling) => sibling.isCopy)
+  const isCopyOf = (one: Description, other: Description): boolean => {
+    if (!areTwins(one, other) || isKnownCopy(other)) return false
+    // A new worker is no copy beside the older workers of its own directory.
+    return isKnownCopy(one) || yieldsTo(seniorOf(one, byMachine), seniorOf(other, byMachine))
+  }
   const isCopy = (one: Description): boolean =>
     byMachine.get(one.machine.id)?.some((other) => isCopyOf(one, other)) === true
   const isForked = ({ status, takeover: theirs, kinship }: KnownPeer): boolean => {
@@ -30,11 +34,13 @@ export function reviewKinship(
   const kinshipOf = (peer: KnownPeer): Kinship => {
     // To a third machine, a process that has only just restarted looks the same, until its predecessor's verdict.
     const isCertain = peer.status.isOpen || isCopyOf(peer.status, self)
-    if (isCertain && isCopy(peer.status)) return 'copy'
+    if (peer.status.isCopy || (isCertain && isCopy(peer.status))) return 'copy'
     return isForked(peer) ? 'forked' : 'together'
   }
   for (const peer of peers) peer.kinship = kinshipOf(peer)
-  return peers.find(({ status }) => isCopyOf(self, status))
+  const siblings = siblingsOf(self, byMachine)
+  const original = peers.find(({ status }) => isCopyOf(self, status))
+  return original ?? peers.find(({ status }) => status.isCopy && siblings.includes(status))
 }
 
 /**
@@ -51,10 +57,14 @@ function areTwins(a: Description, b: Description): boolean {
   return a.machine.id === b.machine.id && a.group !== b.group && a.group !== '' && b.group !== ''
 }
 
+/** Returns the live processes of a process's directory, including that process. */
+function siblingsOf(one: Description, byMachine: ReadonlyMap<number, readonly Description[]>): Description[] {
+  return byMachine.get(one.machine.id)?.filter(({ group }) => group === one.group) ?? []
+}
+
 /** Returns the process of a group that has the best claim to its identity. */
 function seniorOf(one: Description, byMachine: ReadonlyMap<number, readonly Description[]>): Description {
-  const siblings = byMachine.get(one.machine.id)?.filter(({ group }) => group === one.group) ?? []
-  return siblings.reduce((best, next) => (compareClaims(next, best) < 0 ? next : best), one)
+  return siblingsOf(one, byMachine).reduce((best, next) => (compareClaims(next, best) < 0 ? next : best), one)
 }
 
 /** Of two groups with one identity, the one with the worse claim is the copy. Two branches that serve are a fork instead. */
@@ -63,10 +73,11 @@ function yieldsTo(one: Description, other: Description): boolean {
   return !isFork && compareClaims(one, other) > 0
 }
 
-/** A process that uses its maps comes first, and then the older one. */
+/** A process that uses its maps comes first, then one that has not moved, and then the older one. */
 function compareClaims(a: Description, b: Description): number {
   const byGroup = Number(a.group > b.group) - Number(a.group < b.group)
-  return Number(b.isOpen) - Number(a.isOpen) || a.startedAt - b.startedAt || byGroup
+  const byUse = Number(b.isOpen) - Number(a.isOpen)
+  return byUse || Number(a.hasMoved) - Number(b.hasMoved) || a.startedAt - b.startedAt || byGroup
 }
 
 /** Returns whether another directory has taken part in a takeover under the identity of a process that has served. */

@@ -35,7 +35,7 @@ export interface Status {
   readonly cluster: number
   /** Identifies the latest takeover in its roster. It is 0 if there has been none. */
   readonly branch: number
-  /** The wall-clock second in which it started, and whether it has begun to use its directory's maps. */
+  /** The wall-clock second in which it began to vote, and whether it has begun to use its directory's maps. */
   readonly startedAt: number
   readonly isOpen: boolean
   readonly role: number
@@ -44,6 +44,12 @@ export interface Status {
   readonly hasHadLease: boolean
   /** Whether it has no disk and no quorum, and copies that may be old. No other cluster yields to it then. */
   readonly isStranded: boolean
+  /** Whether it has opened its maps, and has then found that its directory is a copy. It is never cleared. */
+  readonly isCopy: boolean
+  /** Whether it is a sole voter at a new address, and has not opened its maps yet. */
+  readonly hasMoved: boolean
+  /** Whether it knows no cluster, and waits for a seed that may hide one. No other member founds a cluster then. */
+  readonly awaitsSeeds: boolean
 }
 
 /** A status without its version. */
@@ -186,6 +192,9 @@ const EXCHANGE_FIELDS = {
       unfitness: UINT,
       hasHadLease: FLAG,
       isStranded: FLAG,
+      isCopy: FLAG,
+      hasMoved: FLAG,
+      awaitsSeeds: FLAG,
     }),
   ),
   round: UINT,

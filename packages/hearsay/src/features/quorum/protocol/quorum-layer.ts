@@ -44,7 +44,7 @@ export interface QuorumMembers {
 }
 
 /** The fields of a process's status that its node decides. */
-export type OwnStatus = Pick<Status, 'machine' | 'group' | 'startedAt' | 'isOpen' | 'role' | 'unfitness'>
+export type OwnStatus = Omit<Description, 'cluster' | 'branch' | 'hasHadLease' | 'isStranded' | 'isCopy'>
 
 /**
  * The phases of a process. Only an `active` one starts rounds.
@@ -277,18 +277,21 @@ export class QuorumLayer implements Layer<QuorumMessage> {
   }
 
   get #self(): Description {
-    const { machine, group, startedAt, isOpen, role, unfitness } = this.#own as OwnStatus
+    const { machine, group, startedAt, isOpen, hasMoved, role, unfitness, awaitsSeeds } = this.#own as OwnStatus
     return {
       machine,
       group,
       startedAt,
       isOpen,
+      hasMoved,
       role,
       unfitness: Math.max(unfitness, this.#acceptor.isSick ? UNFITNESS.sick : UNFITNESS.none),
       cluster: this.ledger.roster.id,
       branch: this.ledger.roster.takeover?.below ?? 0,
       hasHadLease: this.requester.rounds.answered > 0 || this.#inheritance.isHeir,
       isStranded: this.#rivals.isStranded,
+      isCopy: isOpen && this.#rivals.original !== undefined,
+      awaitsSeeds: awaitsSeeds && this.ledger.roster.id === 0,
     }
   }
 

@@ -27,16 +27,19 @@ export class Regrowth {
   }
 
   /**
-   * For how long this group has had more new machines than it has seen exit, in milliseconds. A process that restarts
-   * without a directory is a new machine too, but no sign that the platform reaches this group.
+   * For how long this group has got more machines during its outage than it has seen exit, in milliseconds. Only a process
+   * that has served before the outage knows which ones those are, so it is 0 for any other.
    */
   get grownForMs(): number {
-    const { holders } = this.#context.ledger
+    const { env, ledger } = this.#context
+    const { holders, silences } = ledger
     const missing = this.#missing
-    if (missing.length === 0) return 0
+    const outageMs = missing.reduce((max, id) => Math.max(max, silences.of(id) ?? 0), 0)
+    const isSurvivor = this.#context.self().hasHadLease && env.now() - this.#startedAt > outageMs
+    if (missing.length === 0 || !isSurvivor) return 0
     const exits = missing.filter((id) => holders.exitOf(id) !== undefined).length
-    const ages = this.#newcomers.map((id) => this.#presentForMs(id)).sort((a, b) => b - a)
-    return ages[exits] ?? 0
+    const ages = this.#newcomers.filter((id) => this.#hasNewHost(id)).map((id) => this.#presentForMs(id))
+    return ages.filter((ageMs) => ageMs < outageMs).sort((a, b) => b - a)[exits] ?? 0
   }
 
   /** Whether the platform has given this group a machine, and wants no others, as after a scale-down during the outage. */
@@ -69,7 +72,14 @@ export class Regrowth {
 
   #presentForMs(machine: number): number {
     const { env, peers } = this.#context
-    const own = machine === this.#context.self().machine.id ? [this.#startedAt] : []
-    return env.now() - Math.min(...own, ...peers.on(machine).map(({ joinedAt }) => joinedAt))
+    return env.now() - Math.min(...peers.on(machine).map(({ joinedAt }) => joinedAt))
+  }
+
+  /** A process that restarts without its directory is a new machine too, but no sign that the platform reaches this group. */
+  #hasNewHost(machine: number): boolean {
+    const { machines } = this.#context.peers
+    const others = [this.#context.self().machine, ...machines.values()].filter(({ id }) => id !== machine)
+    const host = machines.get(machine)?.host
+    return host !== undefined && others.every((other) => other.host !== host || this.#newcomers.includes(other.id))
   }
 }

@@ -5,7 +5,7 @@ import type { KnownPeer } from './peers.ts'
 
 /** Finds the processes for which this one must stand back. See README.md. */
 export class Rivals {
-  /** The peer on whose directory's copy this process runs. Once the copied maps are open, {@link review} never clears it. */
+  /** The peer that shows this process's directory to be a copy. Once the copied maps are open, {@link review} never clears it. */
   original: KnownPeer | undefined
   readonly #context: QuorumContext
   /** Since when this process has been stranded, by `env.now()`. It is infinite while it is not. */
