@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { shardedMap } from '../../../packages/hearsay/src/plugins.ts'
-import type { MemoryDisk } from '../../../packages/hearsay/src/testing/index.ts'
+import { type MemoryDisk, virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
 import { ALL_SESSIONS, type Machine, SESSIONS, Site } from './cases-site.ts'
 
 /** Resolves with the time that a machine's map takes to become ready, in milliseconds. */
@@ -53,6 +53,20 @@ describe('a new container whose only seed does not answer, and is then dropped f
     const site = await startBeside('cutPower')
     expect(await timeToReady(site, site.at(1))).toBeLessThan(12_000)
   })
+})
+
+it('founds a cluster as soon as the last seed starts, although the others have found it silent', async () => {
+  const net = virtualNetwork({ plugins: [shardedMap()] })
+  const join = ['a', 'b', 'c']
+  const last = await net.createNode({ name: 'c' })
+  net.cutPower(last)
+  for (const name of ['a', 'b']) {
+    const node = await net.createNode({ name, join })
+    node.on('warning', () => {}).shardedMap('sessions')
+  }
+  await net.advance(42_000)
+  const map = (await net.restart(last, { join })).shardedMap('sessions')
+  await expect(net.settle(map.ready({ timeoutMs: 1500 }))).resolves.toBeUndefined()
 })
 
 describe('the directory of a sole server at a new address', () => {

@@ -404,6 +404,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     const { liveness, swim } = membership
     const layer = this.#layer
     const wake = (): void => void (node.isClosed || this.#role === ROLES.idle || context.run(() => layer.wake()))
+    const onSeeds = (): void => void (this.term > 0 || this.#role === ROLES.idle || this.#update())
     const onLeaving = (): void => this.#setUnfitness(UNFITNESS.leaving)
     liveness.track()
     swim.layer.mayGoOnAlone = () => {
@@ -419,12 +420,13 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     this.#mounted.on('member-joined', ({ member }) => {
       const isOtherHost = membership.hostOf(member.peer) !== this.#machine.host
       this.#watchExits()
+      if (this.cluster === 0) host.defer(onSeeds) // the member may be the last missing seed
       if (isOtherHost && this.hasDisk && this.#role >= ROLES.witness) host.defer(() => this.#listing.onCompany())
     })
     this.#mounted.on('member-gone', ({ member }) => {
       for (const one of liveness.silent) if (one.name === member.node && this.#role !== ROLES.idle) liveness.check(one)
     })
-    membership.seeding.onOutcome(() => this.term > 0 || this.#role === ROLES.idle || this.#update())
+    membership.seeding.onOutcome(onSeeds)
     membership.seeding.onLookup((lookup) => {
       this.#listing.onLookup(lookup)
       this.#listing.poll()

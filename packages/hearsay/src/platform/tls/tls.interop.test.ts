@@ -1,5 +1,6 @@
+import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
-import { connect, type Socket } from 'node:net'
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import type { NodeWarning } from 'hearsay-common'
 import { readCredentials } from 'hearsay-common/node'
 import { afterAll, afterEach, describe, expect, it, type TestContext } from 'vitest'
@@ -8,8 +9,11 @@ import { requirePeer } from '../../../../../test/support/skips.ts'
 import { statuses } from '../../../../../test/support/statuses.ts'
 import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import type { HearsayNode } from '../../assembly/plan-node.ts'
+import type { PeerId } from '../../core/env.ts'
+import { isListening } from '../../node/startup/hung-seeds.ts'
 import { createNode } from '../create-node.ts'
 import type { NodeOptions } from '../options.ts'
+import { SocketHost } from '../socket-host.ts'
 
 const DAY_MS = 86_400_000
 const open: HearsayNode[] = []
@@ -93,6 +97,19 @@ describe('mutual TLS', () => {
     await b.request('a', 'ping')
     writeFileSync(tls.ca, own)
     await waitUntil('b is shut out', () => statuses(a)['b'] === 'failed')
+  })
+
+  it('sees that a process listens, although it hangs before the handshake', async (context) => {
+    const bind = { host: '127.0.0.1', port: 0 }
+    const tls = await (await authority(context)).issue('a')
+    const host = await SocketHost.open({ bind, portCount: 1, advertise: bind, transport: 'tcp', tls }, 1000)
+    context.onTestFinished(() => host.stop().then(() => host.close()))
+    const server = createServer((socket) => socket.on('error', () => {}).resume()).listen(0, bind.host)
+    await once(server, 'listening')
+    const [peer] = await host.network.resolve(bind.host, (server.address() as AddressInfo).port)
+    expect(await isListening(host, peer as PeerId)).toBe(true)
+    await server[Symbol.asyncDispose]()
+    expect(await isListening(host, peer as PeerId)).toBe(false)
   })
 
   // regression: idle-connections
