@@ -22,5 +22,8 @@ await app.register(fastifyHearsay, { node, delayMs: config.shutdownDelayMs, afte
 
 // PM2 and Docker Compose send requests to any process that listens, so listen only when the state has arrived.
 // Without a quorum, listen after a while anyway, so that the probes and the metrics say why.
-await shop.ready({ timeoutMs: 10_000 }).catch((error: unknown) => logger.warn(error))
+await shop.ready({ timeoutMs: 10_000 }).catch((error: NodeJS.ErrnoException) => {
+  if (error.code !== 'ERR_TIMEOUT') throw error
+  logger.warn(error)
+})
 await app.listen(config.listen)
