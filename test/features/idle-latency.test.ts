@@ -28,10 +28,18 @@ it('delays no single operation on an idle node for the sake of batching', async 
     'store write': [2, (key) => stock.set(key, '1', { replicas: 2 })],
   } satisfies Record<string, [number, (key: string) => Promise<unknown>]>
 
+  /** A periodic exchange makes a connection busy for a moment, and a busy connection does batch. */
+  async function untilIdle(): Promise<void> {
+    const { streamBytes } = net.counters
+    await net.advance(2 * HOP_MS)
+    if (net.counters.streamBytes > streamBytes) await untilIdle()
+  }
+
   await net.advance(5000)
   for (const [name, [hops, run]] of Object.entries(operations)) {
     const times: number[] = []
     for (let i = 0; i < 20; i++) {
+      await untilIdle()
       const startedAt = net.now
       await net.settle(run(`key ${i}`).then(() => times.push(net.now - startedAt)))
       await net.advance(300)
