@@ -136,7 +136,8 @@ describe('singleton', () => {
   it('runs only in the majority', async () => {
     const { net, all, add, running } = createCluster()
     for (const name of ['a', 'b', 'c']) await add(name)
-    await net.until(() => running().length === 1, 60_000, 100)
+    const allVote = (): boolean => all.every(({ node }) => node.quorum.status().voters.length === 3)
+    await net.until(() => allVote() && running().length === 1, 60_000, 100)
     const [holder] = running() as [Candidate]
     net.partition(
       [holder.node],
