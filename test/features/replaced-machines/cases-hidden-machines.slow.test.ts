@@ -178,95 +178,21 @@ describe('the directory of a sole server at a new address', () => {
   })
 })
 
-describe('a group that stays smaller than it was', () => {
-  /** Three of five machines vanish, and DNS drops them. */
-  async function loseMajority(storage: 'memory' | 'container' | 'disk'): Promise<Site> {
-    const site = await Site.open(storage, 5)
-    for (const victim of site.machines.slice(0, 3)) {
-      site.net.cutPower(victim.node)
-      site.listed.delete(victim)
-    }
-    await site.net.advance(30_000)
-    return site
+it('lets no minority go on when a process returns at an address that its survivor has never seen', async () => {
+  const site = await Site.open('memory', 5)
+  const { net } = site
+  const [survivor, returning] = [site.at(3), site.at(4)]
+  net.crash(returning.node)
+  await net.advance(10_000)
+  await net.settle(survivor.node.leave())
+  await site.restart(survivor)
+  await net.advance(40_000)
+  for (const victim of site.machines.slice(0, 3)) {
+    net.cutPower(victim.node)
+    site.listed.delete(victim)
   }
-
-  const WAITING = { found: 0, errors: SESSIONS.length }
-
-  it.for(['container', 'disk'] as const)(
-    'serves once it has had a new machine for five minutes: %s',
-    async (storage) => {
-      const site = await loseMajority(storage)
-      await site.add()
-      await site.net.advance(290_000)
-      expect(await site.read(site.at(4))).toEqual(WAITING)
-      await site.net.advance(20_000)
-      expect(await site.read(site.at(4))).toEqual({ found: 0, errors: 0 })
-      expect(site.at(4).losses).toBeGreaterThan(0)
-    },
-  )
-
-  it('waits while DNS lists a missing machine', async () => {
-    const site = await loseMajority('container')
-    site.listed.add(site.at(0))
-    await site.add()
-    await site.net.advance(600_000)
-    expect(await site.read(site.at(4))).toEqual(WAITING)
-  })
-
-  it('takes no restarted process for a new machine', async () => {
-    const site = await loseMajority('memory')
-    site.net.crash(site.at(3).node)
-    await site.net.advance(10_000)
-    await site.restart(site.at(3))
-    await site.net.advance(600_000)
-    expect(await site.read(site.at(4))).toEqual(WAITING)
-  })
-
-  it('takes no process for a new machine that was down when the outage began', async () => {
-    const site = await Site.open('memory', 5)
-    site.net.crash(site.at(3).node)
-    await site.net.advance(30_000)
-    for (const victim of site.machines.slice(0, 3)) {
-      site.net.cutPower(victim.node)
-      site.listed.delete(victim)
-    }
-    await site.net.advance(10_000)
-    await site.restart(site.at(3))
-    await site.net.advance(400_000)
-    expect(await site.read(site.at(4))).toEqual(WAITING)
-  })
-
-  it('takes no earlier member for a new machine when it opens its first map', async () => {
-    const site = await Site.open('memory', 4)
-    const late = await site.net.createNode({ name: 'late', join: site.at(0).node.address, plugins: [shardedMap()] })
-    late.on('warning', () => {})
-    await site.net.advance(10_000)
-    for (const victim of site.machines.slice(0, 3)) {
-      site.net.cutPower(victim.node)
-      site.listed.delete(victim)
-    }
-    await site.net.advance(10_000)
-    late.shardedMap('sessions')
-    await site.net.advance(400_000)
-    expect(await site.read(site.at(3))).toEqual(WAITING)
-  })
-
-  it('takes no restarted process for a new machine, if that process had no vote', async () => {
-    const site = await Site.open('memory', 7)
-    const voters = new Set(
-      site
-        .at(0)
-        .node.quorum.status()
-        .voters.map(({ name }) => name),
-    )
-    const minority = site.machines.filter(({ name }) => !voters.has(name))
-    const [restarted, other] = minority as [Machine, Machine]
-    site.lookUp = (asker) => site.machines.filter((one) => minority.includes(one) === minority.includes(asker))
-    for (const one of site.machines) if (!minority.includes(one)) site.net.cutPower(one.node)
-    await site.net.advance(30_000)
-    site.net.crash(restarted.node)
-    await site.restart(restarted)
-    await site.net.advance(600_000)
-    expect(await site.read(other)).toEqual(WAITING)
-  })
+  await net.advance(20_000)
+  await site.restart(returning)
+  await net.advance(400_000)
+  expect(await site.read(survivor)).toEqual({ found: 0, errors: SESSIONS.length })
 })

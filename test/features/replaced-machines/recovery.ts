@@ -35,37 +35,18 @@ export async function awaitRecovery(trial: Trial): Promise<Recovery> {
     await trial.pass(RETRY_MS)
   }
   if (awaitsBootstrap(trial)) return { excuse: EXCUSES.notOutnumbered }
-  if (wasScaledDown(trial) && looksCutOff(trial)) return { excuse: EXCUSES.scaledDown }
+  if (wasScaledDown(trial)) return { excuse: EXCUSES.scaledDown }
   return {
     failure: `stuck at ${Math.round(trial.now)} ms: ${problem}: ${trial.processes.map(describeProcess).join(', ')}`,
   }
 }
 
 /** Returns whether no process has ever served, and DNS lists at least as many dead addresses as live ones. */
-function awaitsBootstrap(trial: Trial): boolean {
-  const { processes } = trial
-  if (processes.length === 0 || processes.some(({ readyAt }) => readyAt < Infinity)) return false
-  return countListedDead(trial) >= processes.length
-}
-
-function countListedDead({ processes, platform }: Trial): number {
+function awaitsBootstrap({ processes, platform }: Trial): boolean {
   const [first] = processes
-  const listed = (first && platform.lookUp(first.instance)) ?? []
-  return listed.filter((ip) => !processes.some(({ instance }) => instance.ip === ip)).length
-}
-
-/**
- * Returns whether the running processes see what a minority sees that is cut off, and must wait: DNS lists a missing
- * machine, or no more new machines have started than processes have been stopped or killed.
- */
-function looksCutOff(trial: Trial): boolean {
-  const servedAt = trial.workload.calls.findLast(isAnswered)?.end ?? 0
-  const members = trial.datacenter.processes.filter(({ readyAt }) => readyAt < Infinity)
-  const newcomers = trial.processes.filter(
-    (process) => !members.some((member) => member === process || (member.disk ?? member) === process.disk),
-  )
-  const ended = members.filter(({ exit }) => exit?.cause !== 'power' && (exit?.at ?? 0) > servedAt - AGREEMENT_MS)
-  return countListedDead(trial) > 0 || newcomers.length <= ended.length
+  if (first === undefined || processes.some(({ readyAt }) => readyAt < Infinity)) return false
+  const dead = platform.lookUp(first.instance)?.filter((ip) => !processes.some(({ instance }) => instance.ip === ip))
+  return (dead?.length ?? 0) >= processes.length
 }
 
 /** Returns whether the user now asks for fewer replicas than the cluster had when it last served. */

@@ -158,18 +158,6 @@ const others: Row[] = [
       await trial.serves([survivor], GIVEN_UP_MS)
     },
   },
-  {
-    situation: 'a majority vanishes, and the site is scaled down during the outage',
-    setups: setupsOf(5, ['Swarm', 'container'], ['autoscaling group', 'none']),
-    async script(trial) {
-      const all = await trial.launch()
-      trial.platform.scale(4)
-      vanish(trial, all.slice(0, 3))
-      await trial.pass(VERDICT_MS)
-      await awaitReplacements(trial, 4)
-      await trial.serves(trial.processes, REPLACEMENT_MS)
-    },
-  },
   ...(['an autoscaler', 'a deploy'] as const).map(
     (cause): Row => ({
       situation: `a majority is blocked for 30 s, while ${cause} adds machines`,

@@ -14,7 +14,7 @@ interface Run {
 
 /**
  * Follows what the option `join` resolves to. DNS never stops a group, and never grants a quorum. It only keeps a silent
- * disk from being given up, and a group that is smaller than it was from going on.
+ * disk from being given up.
  */
 export class Listing {
   /** Whether one name has listed this machine together with another member. It is never cleared. */
@@ -27,7 +27,7 @@ export class Listing {
   #pollsUntil = 0
   #isPolling = false
 
-  /** @param isNeeded - Returns whether one of those two verdicts is nearly due. */
+  /** @param isNeeded - Returns whether a silent disk could soon be given up. */
   constructor(context: Context, isNeeded: () => boolean) {
     this.#context = context
     this.#isNeeded = isNeeded

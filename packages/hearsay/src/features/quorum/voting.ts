@@ -75,7 +75,10 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     this.#context = context
     this.#waiters = new Waiters(host)
     this.#outage = new Outage(context, () => this.#onOutage())
-    this.#listing = new Listing(context, () => this.#mayNeedListing)
+    this.#listing = new Listing(
+      context,
+      () => this.#layer.attendance.longestListedSilenceMs >= GIVE_UP_MS.disk - 2 * OUTAGE_MS,
+    )
     this.#mounted = context.mount(
       QUORUM_PROTOCOL,
       (env, peers) =>
@@ -339,13 +342,6 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     if (this.#context.node.isClosed) return
     this.retire(isBusy)
     await wait(() => this.#layer.isHeard, DEPARTURE.goodbyeMs)
-  }
-
-  /** Whether a verdict that DNS can veto is nearly due. */
-  get #mayNeedListing(): boolean {
-    const { attendance, phase, regrowth } = this.#layer
-    if (phase === 'detached') return false
-    return Math.max(attendance.longestListedSilenceMs, regrowth.grownForMs) >= GIVE_UP_MS.disk - 2 * OUTAGE_MS
   }
 
   get #mayFound(): boolean {

@@ -136,8 +136,8 @@ describe('singleton', () => {
   it('runs only in the majority', async () => {
     const { net, all, add, running } = createCluster()
     for (const name of ['a', 'b', 'c']) await add(name)
-    const allVote = (): boolean => all.every(({ node }) => node.quorum.status().voters.length === 3)
-    await net.until(() => allVote() && running().length === 1, 60_000, 100)
+    await net.advance(5000) // until then, the founder may be the only voter
+    expect(running()).toHaveLength(1)
     const [holder] = running() as [Candidate]
     net.partition(
       [holder.node],

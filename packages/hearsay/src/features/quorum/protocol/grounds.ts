@@ -97,7 +97,7 @@ export class Grounds {
     const hasEnded = (voter: Voter): boolean => this.#hasExitedInTime(voter) || attendance.hasVanished(voter)
     const cannotServe = !this.#mayHaveServed(attendance.present)
     const isOver = (voter: Voter): boolean => hasEnded(voter) || (cannotServe && attendance.hasExited(voter))
-    return this.#regrowth.isComplete && missing.every(isOver)
+    return this.#regrowth.lackingMachines === 0 && missing.every(isOver)
   }
 
   #mayGoOnAlone(machines: ReadonlySet<number>, hasBegun: boolean): boolean {

@@ -109,19 +109,18 @@ export class Holders {
   }
 
   /**
-   * Takes note of the exits that this node has proven, and forgets the old leases. Those of an awaited machine are kept until
-   * their processes have exited, because such a process may break a tie. Its exits are kept until it runs again.
-   * @param isAwaited - Returns whether a machine votes, or needs a replacement.
+   * Takes note of the exits that this node has proven, and forgets the old leases. Those of a voter are kept until their
+   * processes have exited, because such a process may break a tie. The exits of a voter are kept until it runs again.
    */
-  sweep(isAwaited: (machine: number) => boolean): void {
+  sweep(isVoter: (machine: number) => boolean): void {
     const before = this.#elapsed() - KEEP_MS
     for (const [instance, { holder, endsAt }] of this.#known) {
       if (!holder.hasExited && this.#hasExited(instance)) this.merge(holder)
-      else if (endsAt < before && !this.#isEvidence(holder, isAwaited)) this.#known.delete(instance)
+      else if (endsAt < before && !this.#isEvidence(holder, isVoter)) this.#known.delete(instance)
     }
   }
 
-  #isEvidence({ machine, hasExited }: Holder, isAwaited: (machine: number) => boolean): boolean {
-    return isAwaited(machine) && (!hasExited || this.exitOf(machine) !== undefined)
+  #isEvidence({ machine, hasExited }: Holder, isVoter: (machine: number) => boolean): boolean {
+    return isVoter(machine) && (!hasExited || this.exitOf(machine) !== undefined)
   }
 }

@@ -15,7 +15,7 @@ import { Inheritance } from './inheritance.ts'
 import { withoutTwinExits } from './kinship.ts'
 import { Lease } from './lease.ts'
 import { Ledger } from './ledger.ts'
-import { isDiskless, PRESENCES } from './machine-records.ts'
+import { isDiskless } from './machine-records.ts'
 import {
   type Answer,
   type Description,
@@ -426,7 +426,7 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     const { ledger, lease, requester } = this
     if (this.#own === undefined) return
     this.#acceptor.onTick()
-    ledger.holders.sweep((id) => ledger.mayVote(id) || ledger.machines.get(id)?.presence === PRESENCES.active)
+    ledger.holders.sweep((machine) => ledger.mayVote(machine))
     lease.expire()
     this.attendance.updateSilences()
     this.#rivals.setStranded(!this.#hasDisk && this.#isInUse && this.grounds.mayBeOutdated)
