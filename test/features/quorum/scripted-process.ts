@@ -110,10 +110,8 @@ export class ScriptedProcess {
     return {
       machine,
       group: hasDirectory ? String(this.instance) : '',
-      startedAt: Math.floor(this.#startedAt / 1000),
+      usedSince: Math.floor(this.#startedAt / 1000),
       isOpen: true,
-      hasMoved: false,
-      awaitsSeeds: false,
       role: this.#role,
       unfitness: this.isLeaving ? UNFITNESS.gone : UNFITNESS.none,
     }
@@ -160,6 +158,7 @@ export class ScriptedProcess {
       isAlone: () => this.#members.size === 0,
       hasHeardAll,
       mayFound: hasHeardAll,
+      awaitsSeeds: () => false,
       isListed: () => true,
       isOnlyLiveListed: () => others().every((one) => isAccountedFor(one) || !this.#world.isListed(one.machine)),
       isOnlyWitness: () => false,

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { shardedMap } from '../../../packages/hearsay/src/plugins.ts'
 import { type MemoryDisk, virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
-import { ALL_SESSIONS, type Machine, SESSIONS, Site } from './cases-site.ts'
+import { ALL_SESSIONS, type Machine, type Role, SESSIONS, Site } from './cases-site.ts'
 
 /** Resolves with the time that a machine's map takes to become ready, in milliseconds. */
 async function timeToReady({ net }: Site, { map }: Machine): Promise<number> {
@@ -11,10 +11,10 @@ async function timeToReady({ net }: Site, { map }: Machine): Promise<number> {
 }
 
 describe('a new container whose only seed does not answer, and is then dropped from DNS', () => {
-  async function startBeside(fault: 'pause' | 'cutPower'): Promise<Site> {
+  async function startBeside(fault: 'pause' | 'cutPower', role: Role = 'member'): Promise<Site> {
     const site = await Site.open('container', 1)
     site.net[fault](site.at(0).node)
-    await site.add()
+    await site.add({ role })
     await site.net.advance(3000)
     site.listed.delete(site.at(0))
     return site
@@ -34,14 +34,32 @@ describe('a new container whose only seed does not answer, and is then dropped f
     expect(await site.read(site.at(1))).toEqual(ALL_SESSIONS)
   })
 
-  it('keeps another new container, which has never seen the seed, from founding a cluster', async () => {
-    const site = await startBeside('pause')
+  const ROLES = ['member', 'client', 'witness', 'idle'] as const
+
+  it.for(ROLES)('keeps a container that has never seen the seed from founding a cluster (%s)', async (role) => {
+    const site = await startBeside('pause', role)
     const second = await site.add()
     await site.net.advance(45_000)
+    expect(second.node.findings().map(({ message }) => message)).toContainEqual(
+      expect.stringContaining('while these wait for a seed: app-1'),
+    )
     site.net.resume(site.at(0).node)
     expect(second.node.quorum.status().voters).toEqual([])
     await timeToReady(site, second)
     expect(await site.read(second)).toEqual(ALL_SESSIONS)
+  })
+
+  it.for(ROLES)('lets that container found one after a minute (%s)', async (role) => {
+    const site = await startBeside('pause', role)
+    expect(await timeToReady(site, await site.add())).toSatisfy((ms: number) => ms > 50_000 && ms < 90_000)
+  })
+
+  it.for(ROLES)('lets that container found one soon after the seed is killed (%s)', async (role) => {
+    const site = await startBeside('pause', role)
+    const second = await site.add()
+    await site.net.advance(10_000)
+    site.net.crash(site.at(0).node)
+    expect(await timeToReady(site, second)).toBeLessThan(20_000)
   })
 
   it('founds a cluster once the seed has hung for a minute', async () => {
@@ -154,6 +172,78 @@ describe('the directory of a sole server at a new address', () => {
     expect(copy.node.findings()).toMatchObject([{ code: 'ERR_FOREIGN_CLUSTER' }])
   })
 
+  it.for(['crash', 'cutPower'] as const)(
+    'remembers that it has met its original, after a %s of both',
+    async (fault) => {
+      const [site, original, copy] = await meetLate()
+      const [originalDisk, copiedDisk] = [site.net.disk(original.node), site.net.disk(copy.node)]
+      await site.net.settle(original.map.set(SESSIONS[0] as string, 'signed in'))
+      for (const { node } of [original, copy]) site.net[fault](node)
+      await site.restart(copy, copiedDisk)
+      await site.net.advance(20_000)
+      await site.restart(original, originalDisk)
+      await timeToReady(site, copy)
+      for (const machine of [original, copy]) expect(await site.read(machine)).toEqual({ found: 1, errors: 0 })
+      expect(originalDisk.list().filter((path) => path.includes('/copied-'))).toEqual([])
+    },
+  )
+
+  it('yields if it starts just before an original that has moved too', async () => {
+    const [site, image] = await takeImage()
+    await site.net.advance(300_000)
+    const disk = site.net.disk(site.at(0).node)
+    site.net.cutPower(site.at(0).node)
+    const copy = await site.add({ disk: image })
+    await site.net.advance(2000)
+    const original = await site.add({ disk })
+    await timeToReady(site, copy)
+    for (const machine of [original, copy]) expect(await site.read(machine)).toEqual({ found: 0, errors: 0 })
+  })
+
+  it.for(['', 'null', '{"seconds":', '{"machine":1,"seconds":1,"address":"a:1","copyOf":"b"}'])(
+    "serves if its usage is damaged or another machine's: %s",
+    async (text) => {
+      const site = await Site.open('disk', 1)
+      const disk = site.net.disk(site.at(0).node)
+      site.net.crash(site.at(0).node)
+      expect(disk.list()).toContain('/data/usage')
+      disk.writeFile('/data/usage', text)
+      await site.restart(site.at(0), disk)
+      expect(await site.read(site.at(0))).toEqual(ALL_SESSIONS)
+    },
+  )
+
+  it('yields to an original that has restarted while the two were apart', async () => {
+    const [site, image] = await takeImage()
+    const original = site.at(0)
+    const disk = site.net.disk(original.node)
+    await site.net.advance(600_000)
+    const { lookUp } = site
+    site.lookUp = (asker) => [asker]
+    const copy = await site.add({ disk: image })
+    await timeToReady(site, copy)
+    await site.net.advance(10_000)
+    site.net.crash(original.node)
+    await site.restart(original, disk)
+    await timeToReady(site, original)
+    site.lookUp = lookUp
+    await site.net.advance(60_000)
+    expect(await site.read(original)).toEqual({ found: 0, errors: 0 })
+    expect(copy.node.findings()).toMatchObject([{ code: 'ERR_FOREIGN_CLUSTER' }])
+  })
+
+  it('waits only at its first start after a move', async () => {
+    const site = await Site.open('disk', 1)
+    const disk = site.net.disk(site.at(0).node).clone()
+    site.net.cutPower(site.at(0).node)
+    const moved = await site.add({ disk })
+    expect(await timeToReady(site, moved)).toBeGreaterThan(4000)
+    await site.net.advance(1000)
+    site.net.crash(moved.node)
+    await site.restart(moved, disk)
+    expect(await timeToReady(site, moved)).toBeLessThan(2000)
+  })
+
   it('needs no wait in a second container beside one that serves from it, even if DNS fails', async () => {
     const site = await Site.open('disk', 1)
     site.lookUp = () => []
@@ -176,6 +266,33 @@ describe('the directory of a sole server at a new address', () => {
     expect(await timeToReady(site, moved)).toBeLessThan(withinMs)
     expect(await site.read(moved)).toEqual(ALL_SESSIONS)
   })
+})
+
+it.for([1, 3])('keeps a moved volume in service when its former process returns, among %i machines', async (size) => {
+  const site = await Site.open('disk', size)
+  const { net } = site
+  const former = site.at(-1)
+  const others = site.machines.slice(0, -1).map(({ node }) => node)
+  const healOthers = size > 1 ? net.partition([former.node], others) : () => {}
+  await net.advance(100_000)
+  // The platform detaches the volume by force, but cannot stop the process.
+  const volume = net.disk(former.node).clone()
+  net.disk(former.node).fail()
+  const { lookUp } = site
+  site.lookUp = (asker) => (asker === former ? [asker] : lookUp(asker).filter((one) => one !== former))
+  const moved = await site.add({ disk: volume })
+  const heal = net.partition([former.node], [moved.node])
+  await timeToReady(site, moved)
+  await net.settle(Promise.all(SESSIONS.map((key) => moved.map.delete(key))))
+  await net.advance(120_000)
+  heal()
+  healOthers()
+  site.lookUp = lookUp
+  await net.advance(60_000)
+  expect(former.node.findings()).toContainEqual(expect.objectContaining({ code: 'ERR_FOREIGN_CLUSTER' }))
+  net.crash(former.node)
+  await net.advance(10_000)
+  expect(await site.read(moved)).toEqual({ found: 0, errors: 0 })
 })
 
 it('lets no minority go on when a process returns at an address that its survivor has never seen', async () => {

@@ -2,7 +2,7 @@ import { parseAddress } from 'hearsay-common'
 import type { PeerId } from '../../../packages/hearsay/src/core/env.ts'
 import type { HearsayNode, Plugin } from '../../../packages/hearsay/src/index.ts'
 import type { Network } from '../../../packages/hearsay/src/host/network.ts'
-import { type ShardedMap, shardedMap, singleton } from '../../../packages/hearsay/src/plugins.ts'
+import { type ShardedMap, shardedMap, singleton, witness } from '../../../packages/hearsay/src/plugins.ts'
 import { MemoryDisk, type VirtualNetwork, virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
 
 type Plugins = [ReturnType<typeof shardedMap>, ReturnType<typeof singleton>]
@@ -10,11 +10,15 @@ type Plugins = [ReturnType<typeof shardedMap>, ReturnType<typeof singleton>]
 /** A machine's storage: none, a data directory that ends with its container, or one on a disk. */
 export type Storage = 'memory' | 'container' | 'disk'
 
+/** What a machine does with the map. A witness and an idle machine do not open it. */
+export type Role = 'member' | 'client' | 'witness' | 'idle'
+
 /** A pod, a task or a VM, with its current process. */
 export interface Machine {
   readonly name: string
   readonly zone: string | undefined
   readonly host: string
+  readonly role: Role
   node: HearsayNode<Plugins>
   map: ShardedMap
   /** The number of `loss` events in the current process. */
@@ -77,15 +81,17 @@ export class Site {
     zone,
     disk,
     name,
+    role = 'member',
   }: {
     zone?: string | undefined
     disk?: MemoryDisk
     name?: string
+    role?: Role
   } = {}): Promise<Machine> {
     const placeholder = await this.net.createNode({ plugins: [shardedMap(), singleton()] }) // reserves the address
     this.net.crash(placeholder)
     const { host } = parseAddress(placeholder.address)
-    const machine = { name: name ?? `app-${this.machines.length}`, zone, host, node: placeholder } as Machine
+    const machine = { name: name ?? `app-${this.machines.length}`, zone, host, role, node: placeholder } as Machine
     this.machines.push(machine)
     this.listed.add(machine)
     await this.restart(machine, disk)
@@ -94,13 +100,17 @@ export class Site {
 
   /** Starts a new process at a machine's address. As in a restarted pod, its file system is empty. */
   async restart(machine: Machine, disk: MemoryDisk = this.#emptyDisk()): Promise<void> {
-    const { name, zone } = machine
+    const { name, zone, role } = machine
     const files = this.#storage === 'memory' ? {} : { dataDir: '/data', disk }
-    const plugins = [shardedMap(), singleton(), this.#resolverOf(machine)] as unknown as Plugins
+    const extras = [this.#resolverOf(machine), ...(role === 'witness' ? [witness()] : [])]
+    const plugins = [shardedMap(), singleton(), ...extras] as unknown as Plugins
     machine.node = await this.net.restart(machine.node, { name, zone, join: JOIN_NAME, plugins, ...files })
     machine.node.on('warning', () => {})
     machine.losses = 0
-    machine.map = machine.node.shardedMap('sessions').on('loss', () => machine.losses++)
+    if (role === 'witness' || role === 'idle') return
+    machine.map = machine.node
+      .shardedMap('sessions', role === 'client' ? { weight: 0 } : {})
+      .on('loss', () => machine.losses++)
   }
 
   /** Reads all sessions through one machine. */

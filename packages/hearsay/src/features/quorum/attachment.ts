@@ -3,16 +3,19 @@ import type { Context } from '../../plugin-api/context.ts'
 import { type DataDirectory, dataDirectory } from '../../plugin-api/data-directory.ts'
 import { awaitsCluster } from '../../plugin-api/durable-folder.ts'
 import { MAY_BE_COPY, OLDER_PROCESS, type Problem } from './describe.ts'
-import { awaitOriginal, movedSoleVoter } from './moved-voter.ts'
+import { awaitOriginal, formerAddressOf } from './moved-voter.ts'
 import type { LedgerState } from './protocol/messages.ts'
 import type { QuorumLayer } from './protocol/quorum-layer.ts'
 import { type Machine, STORAGES } from './protocol/roster.ts'
+import { Usage, USAGE_PERIOD_MS, type UsageOwner } from './usage.ts'
 import { VoteFiles } from './vote-files.ts'
 
 /** How often a process checks whether those of an older version have ended, in milliseconds. */
 const POLL_MS = 100
 /** The longest wait for a member whose status could show that this directory is a copy, in milliseconds. */
 const STATUS_TIMEOUT_MS = 5000
+/** A fresh copy has the same count as its original. At a new address, it loses that tie by this much, in seconds. */
+const MOVE_PENALTY_SECONDS = (2 * USAGE_PERIOD_MS) / 1000
 
 /**
  * How far a process has come in taking its machine's place.
@@ -26,20 +29,15 @@ const STATUS_TIMEOUT_MS = 5000
 export type AttachmentState = 'reading' | 'waiting' | 'checking' | 'open' | 'failed'
 
 /** The interface that an {@link Attachment} needs from the quorum. */
-export interface AttachmentOwner {
+export interface AttachmentOwner extends UsageOwner {
   /** Starts the protocol for {@link Attachment.machine}. */
   attach(files: VoteFiles | undefined, stored: readonly LedgerState[]): void
-  onChange(): void
 }
 
 /** Gives a process the identity and the votes of its machine. */
 export class Attachment {
   state: AttachmentState = 'reading'
   machine: Omit<Machine, 'isWitness'>
-  /** See `Status.startedAt`. */
-  startedAt = 0
-  /** See `Status.hasMoved`. */
-  hasMoved = false
   /** Why this process cannot vote. It is set exactly in the states `waiting` and `failed`. */
   problem: Problem | undefined
   readonly #context: Context
@@ -47,7 +45,11 @@ export class Attachment {
   readonly #layer: QuorumLayer
   readonly #owner: AttachmentOwner
   readonly #opening = Promise.withResolvers<void>()
+  /** Both are set once a directory has been read. */
   #files: VoteFiles | undefined
+  #usage: Usage | undefined
+  /** Whether this machine is a sole voter at a new address. */
+  #hasMoved = false
   /** When the wait for the members' statuses ends, by the host's `now()`. It starts when the node has joined. */
   #checksUntil: number | undefined
   /** Whether a map waits for the directory. */
@@ -71,13 +73,19 @@ export class Attachment {
     context.hook('start', () => void this.#guard(() => this.#read()))
     context.hook('close', async () => {
       this.#opening.resolve()
-      await this.#files?.close()
+      await Promise.all([this.#files?.close(), this.#usage?.close()])
     })
   }
 
   /** See `Status.group`. Before a process has registered, the others cannot copy its group. */
   get group(): string {
     return this.#data.isRegistered() ? this.#data.group() : ''
+  }
+
+  /** See `Status.usedSince`. */
+  get usedSince(): number {
+    const isDoubtful = this.#hasMoved && this.state !== 'open'
+    return (this.#usage?.since ?? 0) + (isDoubtful ? MOVE_PENALTY_SECONDS : 0)
   }
 
   /**
@@ -92,10 +100,13 @@ export class Attachment {
     this.#context.assertOpen()
   }
 
-  /** Leaves the state `checking` if the members' statuses allow it. Call it after any change, once the node has joined. */
+  /** Acts on the members' statuses, and leaves the state `checking` if they allow it. Call it after any change, once the node has joined. */
   check(): void {
     const { host } = this.#context
     const layer = this.#layer
+    const rival = layer.rival?.status.machine
+    const original = rival?.id === this.machine.id ? rival.name : undefined
+    if (this.state === 'open' && original !== undefined) this.#usage?.markAsCopy(original)
     if (this.state !== 'checking') return
     if (this.#checksUntil === undefined) {
       this.#checksUntil = host.now() + STATUS_TIMEOUT_MS
@@ -104,12 +115,10 @@ export class Attachment {
     // An idle process asks no member for its status, and its maps need no quorum. It opens them when they ask.
     const isIdle = layer.phase === 'idle'
     const hasWaited = layer.knowsAllPeers || host.now() >= this.#checksUntil
-    const original = layer.rival?.status.machine
-    if (original?.id === this.machine.id)
-      return void (hasWaited && this.#guard(() => this.#replaceIdentity(original.name)))
+    if (original !== undefined) return void (hasWaited && this.#guard(() => this.#replaceIdentity(original)))
     if (isIdle ? !this.#isWanted : !hasWaited) return
     this.state = 'open'
-    this.hasMoved = false
+    this.#usage?.start()
     this.#opening.resolve()
     this.#owner.onChange()
   }
@@ -139,13 +148,16 @@ export class Attachment {
       this.machine = { ...this.machine, id: identity.id, createdAt: identity.createdAt, storage }
       this.#files = new VoteFiles(host.files, this.#data, settings.dataDir, Number.parseInt(node.instance, 16), run)
       await this.#awaitOlderProcesses(this.#files)
+      this.#usage = new Usage(context, settings.dataDir, identity.id, this.#owner)
+      const { address, copyOf } = this.#usage.stored
+      if (copyOf !== undefined) return this.#replaceIdentity(copyOf)
       stored = await this.#files.load(identity.id)
-      if (settings.join.length > 0) await this.#awaitOriginal(stored)
+      if (settings.join.length > 0) await this.#awaitOriginal(stored, address)
     }
     if (node.isClosed) return
     this.state = this.#files === undefined ? 'open' : 'checking'
     this.problem = undefined
-    this.startedAt = Math.max(0, Math.floor(host.wallClock() / 1000))
+    this.#usage?.resume()
     if (this.state === 'open') this.#opening.resolve()
     this.#owner.attach(this.#files, stored)
     if (stored.length > 0) await this.checkLocks()
@@ -160,9 +172,9 @@ export class Attachment {
     }
   }
 
-  async #awaitOriginal(stored: readonly LedgerState[]): Promise<void> {
-    const former = movedSoleVoter(this.machine, stored, await this.#data.running())
-    this.hasMoved = former !== undefined
+  async #awaitOriginal(stored: readonly LedgerState[], lastAddress: string | undefined): Promise<void> {
+    const former = formerAddressOf(this.machine, stored, lastAddress, await this.#data.running())
+    this.#hasMoved = former !== undefined
     if (former !== undefined)
       await awaitOriginal(this.#context, this.machine.host, former, () => this.#wait(MAY_BE_COPY))
   }
@@ -175,7 +187,7 @@ export class Attachment {
     this.#owner.onChange()
   }
 
-  /** From `checking` to `reading`. @param original - The name of the member whose directory was copied. */
+  /** Back to `reading`, with a new identity. @param original - The name of the member whose directory was copied. */
   async #replaceIdentity(original: string): Promise<void> {
     const context = this.#context
     this.state = 'reading'

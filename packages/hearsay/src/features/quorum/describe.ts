@@ -105,6 +105,15 @@ export function describeUnheard(names: readonly string[]): Problem {
   }
 }
 
+/** Explains why a node whose own seeds have answered founds no cluster. */
+export function describeVetoers(names: readonly string[]): Problem {
+  return {
+    code: 'ERR_NO_QUORUM',
+    message: `this node knows no cluster, and founds none while these wait for a seed: ${listNames(names)}`,
+    advice: 'resume or stop the seeds that they name; each waits for at most a minute',
+  }
+}
+
 /** Explains why a node has no quorum beside members of another release. */
 export function describeOtherVersions(names: readonly string[]): Problem {
   return {
@@ -122,11 +131,13 @@ export function describeLockedOut({ message, advice }: Finding): Problem {
 /** Explains why a node stands back for another. */
 export function describeRival(name: string, isCopy: boolean): Problem {
   const cause = isCopy ? `its data directory is a copy of that of ${name}` : `${name} belongs to another cluster`
+  const advice = isCopy
+    ? 'restart it, and it sets the copied files aside and joins as a new machine'
+    : 'stop the machines whose data you do not want, move their data directories away, and start them again; or give the two clusters different keys'
   return {
     code: 'ERR_FOREIGN_CLUSTER',
     message: `this node serves no keys, because ${escapeForTerminal(cause)}, and their maps cannot be merged`,
-    advice:
-      'stop the machines whose data you do not want, move their data directories away, and start them again; or give the two clusters different keys',
+    advice,
   }
 }
 

@@ -5,27 +5,31 @@ import type { Context } from '../../plugin-api/context.ts'
 import { GIVE_UP_MS, RESTART_MS } from './protocol/attendance.ts'
 import { compareRosters } from './protocol/ledger.ts'
 import type { LedgerState } from './protocol/messages.ts'
-import type { Machine, Voter } from './protocol/roster.ts'
+import type { Machine } from './protocol/roster.ts'
 
 /** The time between two looks at the seeds, in milliseconds. */
 const POLL_MS = 250
 
 /**
- * Returns this machine as its ledgers know it, if it is the only voter, and has voted on another host.
+ * Returns this machine's last address, if that is on another host, and the machine is the only voter.
+ * @param lastAddress - The one in the directory's usage. Without it, the roster's counts.
  * @param running - The processes that run on its directory. One that has asked for a lease has already settled the matter.
  */
-export function movedSoleVoter(
+export function formerAddressOf(
   own: Pick<Machine, 'id' | 'host'>,
   stored: readonly LedgerState[],
+  lastAddress: string | undefined,
   running: ReadonlySet<number> | undefined,
-): Voter | undefined {
+): string | undefined {
   if (stored.some(({ holders }) => holders.some(({ instance }) => running?.has(instance) === true))) return undefined
   const latest = stored
     .map(({ roster }) => roster)
     .sort(compareRosters)
     .at(-1)
   const [voter, other] = latest?.voters ?? []
-  return other === undefined && voter?.id === own.id && voter.host !== own.host ? voter : undefined
+  if (other !== undefined || voter?.id !== own.id) return undefined
+  const address = lastAddress ?? voter.address
+  return parseAddress(address).host === own.host ? undefined : address
 }
 
 /**
@@ -40,7 +44,7 @@ export function movedSoleVoter(
 export async function awaitOriginal(
   context: Context,
   ownHost: string,
-  former: Voter,
+  formerAddress: string,
   onLongWait: () => void,
 ): Promise<void> {
   const { host, membership, node, settings } = context
@@ -56,7 +60,7 @@ export async function awaitOriginal(
   while (!node.isClosed && host.now() < Math.min(endsAt, startedAt + GIVE_UP_MS.diskless)) {
     if (host.now() - startedAt >= graceMs) onLongWait()
     await new Promise<void>((resolve) => host.schedule(POLL_MS, resolve))
-    const silent = (seeding.silent() ?? [former.address]).filter(isElsewhere)
+    const silent = (seeding.silent() ?? [formerAddress]).filter(isElsewhere)
     if (silent.length === 0 && hung.every(isMember)) return
     const areRunning = await Promise.all(silent.map((address) => seeding.hangs(address)))
     if (!areRunning.includes(true)) continue

@@ -31,9 +31,9 @@ export class Unheard {
     return !this.#hasWaited && this.#context.membership.seeding.unanswered(false).length > 0
   }
 
-  /** Whether another member asks this node to found no cluster. */
-  get isVetoed(): boolean {
-    return this.#layer.peers.known.some(({ status }) => status.awaitsSeeds)
+  /** The names of the members that ask this node to found no cluster. */
+  get vetoers(): string[] {
+    return this.#layer.peers.known.flatMap(({ status }) => (status.awaitsSeeds ? status.machine.name : []))
   }
 
   /** Returns their names and addresses. @param own - The machine of this node. */

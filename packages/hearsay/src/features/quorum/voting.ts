@@ -18,6 +18,7 @@ import {
   describeOtherVersions,
   describeRival,
   describeUnheard,
+  describeVetoers,
   describeVoters,
   type Problem,
 } from './describe.ts'
@@ -95,6 +96,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
           isAlone: () => swim.layer.liveCount === 1,
           hasHeardAll: () => this.#hasHeardAll,
           mayFound: () => this.#mayFound,
+          awaitsSeeds: () => this.#unheard.awaitsSeeds,
           isListed: () => this.#listing.isListed,
           isOnlyLiveListed: () => this.#listing.isOnlyLive,
           isOnlyWitness: () => this.#witness === 'only',
@@ -110,6 +112,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
         this.#watchExits()
         this.#update()
       },
+      isCutOff: () => this.isCutOff,
       onChange: () => this.#update(),
     })
     this.#machine = { ...this.#attachment.machine, isWitness: false }
@@ -215,6 +218,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     if (voters.length > 0) return describeMissing(this.#layer, voters, this.#machine)
     const unheard = this.#unheard.list(this.#machine)
     if (unheard.length > 0 && this.#hasJoined) return describeUnheard(unheard)
+    if (this.#unheard.vetoers.length > 0) return describeVetoers(this.#unheard.vetoers)
     return { code: 'ERR_NO_QUORUM', message: 'this node has no quorum yet', advice: 'see node.findings()' }
   }
 
@@ -345,7 +349,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
   }
 
   get #mayFound(): boolean {
-    if (this.#hasHeardAll && !this.#unheard.isVetoed) return true
+    if (this.#hasHeardAll && this.#unheard.vetoers.length === 0) return true
     return this.#hasJoined && this.#unheard.areReplaced(this.#machine)
   }
 
@@ -355,23 +359,13 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
 
   /** Renews {@link #machine}, and returns the fields of the status that this node decides. */
   #describeSelf(): OwnStatus {
-    const { machine, group, startedAt, hasMoved, state } = this.#attachment
+    const { machine, group, usedSince, state } = this.#attachment
     const isWitness = this.#role === ROLES.witness
     const hasChanged = machine.id !== this.#machine.id || isWitness !== this.#machine.isWitness
     if (hasChanged) this.#machine = { ...machine, isWitness }
     const isDone = this.#role === ROLES.member && this.#need !== 'lease'
     const unfitness = Math.max(this.#unfitness, isDone ? UNFITNESS.leaving : UNFITNESS.none)
-    const awaitsSeeds = this.cluster === 0 && this.#role === ROLES.member && this.#unheard.awaitsSeeds
-    return {
-      machine: this.#machine,
-      group,
-      startedAt,
-      isOpen: state === 'open',
-      hasMoved,
-      role: this.#role,
-      unfitness,
-      awaitsSeeds,
-    }
+    return { machine: this.#machine, group, usedSince, isOpen: state === 'open', role: this.#role, unfitness }
   }
 
   /** A sole voter accepts every change. One that has missed several has served from an old copy of its directory. */

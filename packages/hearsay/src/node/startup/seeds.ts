@@ -169,6 +169,8 @@ export class Seeds implements Seeding {
   unanswered(mayHaveDisks: boolean): string[] {
     const { swim } = this.#context
     const outcomes = this.#startup?.seeds.outcomes ?? []
+    const addressesOf = (some: readonly Outcome[]): string[] => [...new Set(some.map(({ address }) => address))]
+    if (!mayHaveDisks) return addressesOf(outcomes.filter(mayHideCluster))
     const hostOf = (address: string): string | undefined => {
       const peer = this.#peerAt(address)
       return peer === undefined ? undefined : this.#host.network.book.hostOf(peer)
@@ -185,8 +187,8 @@ export class Seeds implements Seeding {
       return host !== undefined && !running.some((other) => isSameMachine({ host: other }, { host }))
     }
     const isUnanswered = (outcome: Outcome): boolean =>
-      mayHideCluster(outcome) || (mayHaveDisks && outcome.status === 'absent' && isDown(outcome.address))
-    return [...new Set(outcomes.filter(isUnanswered).map(({ address }) => address))]
+      mayHideCluster(outcome) || (outcome.status === 'absent' && isDown(outcome.address))
+    return addressesOf(outcomes.filter(isUnanswered))
   }
 
   silent(): string[] | undefined {

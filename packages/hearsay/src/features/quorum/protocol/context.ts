@@ -27,6 +27,8 @@ export interface QuorumOwner {
   hasHeardAll(): boolean
   /** Returns whether the live members may found a cluster: they have heard all, or have replaced the silent ones. */
   mayFound(): boolean
+  /** Returns whether this process waits for a seed that may hide a cluster. */
+  awaitsSeeds(): boolean
   /** Returns whether a `join` name has listed this machine. */
   isListed(): boolean
   /** Returns whether the entries of `join` have recently listed nothing but the hosts of live members. */

@@ -1,6 +1,6 @@
 import type { QuorumContext } from './context.ts'
 import { compareRosters } from './ledger.ts'
-import type { Answer, Description, Status } from './messages.ts'
+import { type Answer, type Description, ROLES, type Status } from './messages.ts'
 import type { Peer } from './peers.ts'
 
 /** The backoff of a greeting that has not been answered, in milliseconds. */
@@ -64,7 +64,7 @@ export class Greeter {
     const now = env.now()
     let dueAt = Number.POSITIVE_INFINITY
     for (const peer of peers.live) {
-      if (peer.seen >= version && !peer.isBehind) continue
+      if (peer.seen >= version && !peer.isBehind && !this.#mustPoll(peer)) continue
       if (now >= peer.greetAt) {
         send(peer)
         peer.greetMs = Math.min(Math.max(BACKOFF.minMs, 2 * peer.greetMs), BACKOFF.maxMs)
@@ -94,6 +94,11 @@ export class Greeter {
   /** Whether every live peer has sent its status. */
   get knowsAll(): boolean {
     return this.#context.peers.live.every(({ status }) => status !== undefined)
+  }
+
+  /** An idle peer greets no one, so the end of its wait for a seed is only in its answers. */
+  #mustPoll({ status }: Peer): boolean {
+    return status?.role === ROLES.idle && status.awaitsSeeds && this.#context.ledger.roster.id === 0
   }
 
   #isCurrent(description: Description): boolean {

@@ -73,11 +73,11 @@ function yieldsTo(one: Description, other: Description): boolean {
   return !isFork && compareClaims(one, other) > 0
 }
 
-/** A process that uses its maps comes first, then one that has not moved, and then the older one. */
+/** A process that uses its maps comes first, and then the one whose directory has been in use for longer. */
 function compareClaims(a: Description, b: Description): number {
   const byGroup = Number(a.group > b.group) - Number(a.group < b.group)
   const byUse = Number(b.isOpen) - Number(a.isOpen)
-  return byUse || Number(a.hasMoved) - Number(b.hasMoved) || a.startedAt - b.startedAt || byGroup
+  return byUse || a.usedSince - b.usedSince || byGroup
 }
 
 /** Returns whether another directory has taken part in a takeover under the identity of a process that has served. */

@@ -35,8 +35,9 @@ export interface Status {
   readonly cluster: number
   /** Identifies the latest takeover in its roster. It is 0 if there has been none. */
   readonly branch: number
-  /** The wall-clock second in which it began to vote, and whether it has begun to use its directory's maps. */
-  readonly startedAt: number
+  /** The wall-clock second since which its directory would have been in use without a break, or 0 if it has none. */
+  readonly usedSince: number
+  /** Whether it has begun to use its directory's maps. */
   readonly isOpen: boolean
   readonly role: number
   readonly unfitness: number
@@ -46,8 +47,6 @@ export interface Status {
   readonly isStranded: boolean
   /** Whether it has opened its maps, and has then found that its directory is a copy. It is never cleared. */
   readonly isCopy: boolean
-  /** Whether it is a sole voter at a new address, and has not opened its maps yet. */
-  readonly hasMoved: boolean
   /** Whether it knows no cluster, and waits for a seed that may hide one. No other member founds a cluster then. */
   readonly awaitsSeeds: boolean
 }
@@ -186,14 +185,13 @@ const EXCHANGE_FIELDS = {
       group: TEXT,
       cluster: UINT,
       branch: UINT,
-      startedAt: UINT,
+      usedSince: UINT,
       isOpen: FLAG,
       role: UINT,
       unfitness: UINT,
       hasHadLease: FLAG,
       isStranded: FLAG,
       isCopy: FLAG,
-      hasMoved: FLAG,
       awaitsSeeds: FLAG,
     }),
   ),

@@ -44,7 +44,10 @@ export interface QuorumMembers {
 }
 
 /** The fields of a process's status that its node decides. */
-export type OwnStatus = Omit<Description, 'cluster' | 'branch' | 'hasHadLease' | 'isStranded' | 'isCopy'>
+export type OwnStatus = Omit<
+  Description,
+  'cluster' | 'branch' | 'hasHadLease' | 'isStranded' | 'isCopy' | 'awaitsSeeds'
+>
 
 /**
  * The phases of a process. Only an `active` one starts rounds.
@@ -277,13 +280,12 @@ export class QuorumLayer implements Layer<QuorumMessage> {
   }
 
   get #self(): Description {
-    const { machine, group, startedAt, isOpen, hasMoved, role, unfitness, awaitsSeeds } = this.#own as OwnStatus
+    const { machine, group, usedSince, isOpen, role, unfitness } = this.#own as OwnStatus
     return {
       machine,
       group,
-      startedAt,
+      usedSince,
       isOpen,
-      hasMoved,
       role,
       unfitness: Math.max(unfitness, this.#acceptor.isSick ? UNFITNESS.sick : UNFITNESS.none),
       cluster: this.ledger.roster.id,
@@ -291,7 +293,7 @@ export class QuorumLayer implements Layer<QuorumMessage> {
       hasHadLease: this.requester.rounds.answered > 0 || this.#inheritance.isHeir,
       isStranded: this.#rivals.isStranded,
       isCopy: isOpen && this.#rivals.original !== undefined,
-      awaitsSeeds: awaitsSeeds && this.ledger.roster.id === 0,
+      awaitsSeeds: this.ledger.roster.id === 0 && this.#owner.awaitsSeeds(),
     }
   }
 
