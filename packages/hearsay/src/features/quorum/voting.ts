@@ -35,8 +35,11 @@ import type { Need } from './protocol/requester.ts'
 import { discardsCopies, type Machine, type Roster, tieBreakerOf } from './protocol/roster.ts'
 import { Unheard } from './unheard.ts'
 
-/** The longest that a leaving node waits to hand its machine's vote over, and then for the peers to hear that it has left. */
-const DEPARTURE = { handoverMs: 2000, goodbyeMs: 300 } as const
+/**
+ * The longest that a leaving node waits: to hand its machine's vote over, for a change that has begun and needs the failure
+ * detector's verdict, and for the peers to hear that it has left.
+ */
+const DEPARTURE = { handoverMs: 2000, verdictMs: 10_000, goodbyeMs: 300 } as const
 
 /** This node's part in the quorum. The members that are not part of {@link Quorum} are for rings and maps. */
 export class Voting implements Quorum, QuorumLease, ViewRegister {
@@ -343,6 +346,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     if (this.#role < ROLES.witness || this.#unfitness === UNFITNESS.gone) return
     this.#setUnfitness(UNFITNESS.gone)
     await wait(isFree, DEPARTURE.handoverMs)
+    if (ledger.promised.number > 0) await wait(isFree, DEPARTURE.verdictMs)
     if (this.#context.node.isClosed) return
     this.retire(isBusy)
     await wait(() => this.#layer.isHeard, DEPARTURE.goodbyeMs)

@@ -84,7 +84,10 @@ export class Proposer {
     if (this.#attempt === undefined) return []
     const isForced = this.order !== undefined || this.#authorityOf(this.#advisers.attendance.present) !== 'quorum'
     const holders = this.#awaitedHolders
-    return live.filter(({ instance }) => isForced || holders.has(instance))
+    const voters = new Set(this.#context.ledger.roster.voters.map(({ id }) => id))
+    const newVoters = new Set(this.phase === 'preparing' ? this.desired.map(({ id }) => id) : []).difference(voters)
+    const isNewVoter = ({ status }: Peer): boolean => status !== undefined && newVoters.has(status.machine.id)
+    return live.filter((peer) => isForced || holders.has(peer.instance) || isNewVoter(peer))
   }
 
   /** The machines that should vote. */
@@ -132,6 +135,8 @@ export class Proposer {
     const authority = this.#authorityOf(round.machines(this.#context.self().machine.id))
     if (authority === undefined || !this.#isStored(round, authority)) return false
     if (authority === 'quorum' && !this.#awaitedHolders.isSubsetOf(round.responders)) return false
+    const choosesVoters = authority === 'quorum' && this.#context.ledger.accepted === undefined
+    if (choosesVoters && !this.#hasHeardNextQuorum(round)) return false
     if (attempt.proposal === undefined) return this.#propose(attempt, authority, nextRound)
     // A roster that was chosen on better grounds may keep copies that this group must give up.
     const isCovered = !isSuccession(authority) || [authority, 'loss'].includes(attempt.proposal.authority)
@@ -160,6 +165,18 @@ export class Proposer {
     if (!ledger.roster.voters.some(isDiskless)) return new Set()
     const others = ledger.holders.all.filter(({ instance, hasExited }) => instance !== owner.instance && !hasExited)
     return new Set(others.filter(({ remainingMs }) => remainingMs > 0).map(({ instance }) => instance))
+  }
+
+  /**
+   * Returns whether most of the machines that should vote have answered a round. The failure detector takes seconds, in
+   * which a machine that leaves could otherwise hand the quorum to one that has died.
+   */
+  #hasHeardNextQuorum({ responders }: Round): boolean {
+    const { desired } = this
+    const own = this.#context.self().machine.id
+    const hasAnswered = ({ id }: Machine): boolean =>
+      id === own || this.#context.peers.on(id).some(({ instance }) => responders.has(instance))
+    return 2 * desired.filter(hasAnswered).length > desired.length
   }
 
   #authorityOf(machines: ReadonlySet<number>): Authority | undefined {
