@@ -239,7 +239,7 @@ const quorumExchange = {
     group: topic,
     cluster: uint,
     branch: uint,
-    usedSince: uint,
+    usedSeconds: uint,
     isOpen: flag,
     role: uint,
     unfitness: uint,

@@ -110,7 +110,6 @@ export class ScriptedProcess {
     return {
       machine,
       group: hasDirectory ? String(this.instance) : '',
-      usedSince: Math.floor(this.#startedAt / 1000),
       isOpen: true,
       role: this.#role,
       unfitness: this.isLeaving ? UNFITNESS.gone : UNFITNESS.none,
@@ -159,6 +158,7 @@ export class ScriptedProcess {
       hasHeardAll,
       mayFound: hasHeardAll,
       awaitsSeeds: () => false,
+      usedSeconds: () => Math.floor(this.env.now() / 1000),
       isListed: () => true,
       isOnlyLiveListed: () => others().every((one) => isAccountedFor(one) || !this.#world.isListed(one.machine)),
       isOnlyWitness: () => false,

@@ -232,6 +232,21 @@ describe('the directory of a sole server at a new address', () => {
     expect(copy.node.findings()).toMatchObject([{ code: 'ERR_FOREIGN_CLUSTER' }])
   })
 
+  it('yields to its original although its clock is a day behind', async () => {
+    const [site, image] = await takeImage()
+    const { lookUp } = site
+    const disk = site.net.disk(site.at(0).node)
+    await site.net.advance(60_000)
+    site.net.crash(site.at(0).node)
+    await site.restart(site.at(0), disk, { clockOffsetMs: 86_400_000 })
+    site.lookUp = (asker) => [asker]
+    const copy = await site.add({ disk: image })
+    await timeToReady(site, copy)
+    site.lookUp = lookUp
+    await site.net.advance(60_000)
+    expect(await site.read(site.at(0))).toEqual({ found: 0, errors: 0 })
+  })
+
   it('waits only at its first start after a move', async () => {
     const site = await Site.open('disk', 1)
     const disk = site.net.disk(site.at(0).node).clone()
@@ -268,31 +283,75 @@ describe('the directory of a sole server at a new address', () => {
   })
 })
 
-it.for([1, 3])('keeps a moved volume in service when its former process returns, among %i machines', async (size) => {
-  const site = await Site.open('disk', size)
-  const { net } = site
-  const former = site.at(-1)
-  const others = site.machines.slice(0, -1).map(({ node }) => node)
-  const healOthers = size > 1 ? net.partition([former.node], others) : () => {}
-  await net.advance(100_000)
-  // The platform detaches the volume by force, but cannot stop the process.
-  const volume = net.disk(former.node).clone()
-  net.disk(former.node).fail()
-  const { lookUp } = site
-  site.lookUp = (asker) => (asker === former ? [asker] : lookUp(asker).filter((one) => one !== former))
-  const moved = await site.add({ disk: volume })
-  const heal = net.partition([former.node], [moved.node])
-  await timeToReady(site, moved)
-  await net.settle(Promise.all(SESSIONS.map((key) => moved.map.delete(key))))
-  await net.advance(120_000)
-  heal()
-  healOthers()
-  site.lookUp = lookUp
-  await net.advance(60_000)
-  expect(former.node.findings()).toContainEqual(expect.objectContaining({ code: 'ERR_FOREIGN_CLUSTER' }))
-  net.crash(former.node)
-  await net.advance(10_000)
-  expect(await site.read(moved)).toEqual({ found: 0, errors: 0 })
+describe.for([1, 3])('a volume that has moved by force, among %i machines', (size) => {
+  it.for([
+    ['cut off', 120_000],
+    ['cut off', 35_000],
+    ['frozen', 600_000],
+    ['frozen', 5000],
+  ] as const)(
+    'stays in service when its former process, which was %s, returns after %i ms',
+    async ([fault, afterMs]) => {
+      const site = await Site.open('disk', size)
+      const { net, lookUp } = site
+      const former = site.at(-1)
+      const others = site.machines.slice(0, -1).map(({ node }) => node)
+      if (size > 1) net.partition([former.node], others)
+      if (fault === 'frozen') net.pause(former.node)
+      await net.advance(100_000)
+      // The platform detaches the volume, but cannot stop the process.
+      const volume = net.disk(former.node).clone()
+      net.disk(former.node).fail()
+      site.lookUp = (asker) => (asker === former ? [asker] : lookUp(asker).filter((one) => one !== former))
+      const moved = await site.add({ disk: volume })
+      net.partition([former.node], [moved.node])
+      await timeToReady(site, moved)
+      await net.settle(Promise.all(SESSIONS.map((key) => moved.map.delete(key))))
+      await net.advance(afterMs)
+      net.heal()
+      if (fault === 'frozen') net.resume(former.node)
+      site.lookUp = lookUp
+      await net.advance(60_000)
+      expect(former.node.findings()).toContainEqual(expect.objectContaining({ code: 'ERR_FOREIGN_CLUSTER' }))
+      net.crash(former.node)
+      await net.advance(10_000)
+      expect(await site.read(moved)).toEqual({ found: 0, errors: 0 })
+    },
+  )
+})
+
+it.for([0, 1000, 2000, 3000])(
+  'takes no dead process of its own volume for an original, after %i ms',
+  async (afterMs) => {
+    const site = await Site.open('disk', 1)
+    const disk = site.net.disk(site.at(0).node)
+    const repair = disk.fail()
+    const successor = await site.add({ disk })
+    await site.net.advance(10_000)
+    site.net.partition([site.at(0).node], [successor.node]) // its address ends with it
+    site.net.crash(site.at(0).node)
+    await site.net.advance(afterMs)
+    repair()
+    await site.net.advance(60_000)
+  expect(await site.read(successor)).toEqual(ALL_SESSIONS)
+    expect(new TextDecoder().decode(disk.readFile('/data/usage'))).not.toContain('copyOf')
+  },
+)
+
+it('founds a cluster with disks after a minute, beside a client with a dead seed that keeps restarting', async () => {
+  const site = await Site.open('disk', 1)
+  const dead = site.at(0)
+  site.net.cutPower(dead.node)
+  site.lookUp = ({ role }) => site.machines.filter((one) => one !== dead || role === 'client')
+  const client = await site.add({ role: 'client' })
+  const member = await site.add()
+  const hasFounded = (): boolean => member.node.quorum.status().voters.length > 0
+  for (const isDue of [false, false, true]) {
+    await site.net.advance(25_000)
+    expect(hasFounded()).toBe(isDue)
+    site.net.crash(client.node)
+    await site.restart(client)
+  }
 })
 
 it('lets no minority go on when a process returns at an address that its survivor has never seen', async () => {

@@ -99,12 +99,16 @@ export class Site {
   }
 
   /** Starts a new process at a machine's address. As in a restarted pod, its file system is empty. */
-  async restart(machine: Machine, disk: MemoryDisk = this.#emptyDisk()): Promise<void> {
+  async restart(
+    machine: Machine,
+    disk: MemoryDisk = this.#emptyDisk(),
+    clock: { clockOffsetMs?: number } = {},
+  ): Promise<void> {
     const { name, zone, role } = machine
     const files = this.#storage === 'memory' ? {} : { dataDir: '/data', disk }
     const extras = [this.#resolverOf(machine), ...(role === 'witness' ? [witness()] : [])]
     const plugins = [shardedMap(), singleton(), ...extras] as unknown as Plugins
-    machine.node = await this.net.restart(machine.node, { name, zone, join: JOIN_NAME, plugins, ...files })
+    machine.node = await this.net.restart(machine.node, { name, zone, join: JOIN_NAME, plugins, ...files, ...clock })
     machine.node.on('warning', () => {})
     machine.losses = 0
     if (role === 'witness' || role === 'idle') return

@@ -238,7 +238,7 @@ export class Members {
 /** Describes another node that has this node's name. */
 export function describeNameConflict(name: string, address: string): Finding {
   const advice =
-    'if that is a previous instance of this node, the name is reclaimed once it is declared failed; otherwise rename one of them'
+    'if that is a previous instance of this node, the name is reclaimed once it is declared failed; otherwise rename one of them; workers of PM2 or node:cluster need neither name nor HEARSAY_NAME'
   return { code: 'ERR_NAME_CONFLICT', message: `${address} is also named ${name}`, advice }
 }
 

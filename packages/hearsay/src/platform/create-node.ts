@@ -17,10 +17,11 @@ import { dataDirGuard, prepareDataDir, privateKey } from './private-data.ts'
 import { defaultName, replicaOptions } from './replicas.ts'
 import { SocketHost } from './socket-host.ts'
 
-/** Warning codes. Each one means that the node cannot be in its cluster, or use its data, without an operator's help. */
+/** Warning codes. Each one means that the node needs an operator's help to be in its cluster, or to keep its data. */
 const CODES = [
   'ERR_NO_SEED',
   'ERR_NO_QUORUM',
+  'ERR_NO_WITNESS',
   'ERR_JOIN_REFUSED',
   'ERR_NAME_CONFLICT',
   'ERR_NAME_LOST',

@@ -26,7 +26,7 @@ const RETRY = { minMs: 10, maxMs: 500, joinTimeoutMs: 1000, warnAfter: 10 } as c
  */
 const TURN = { minMs: 10, maxMs: 80, timeoutMs: 10_000 } as const
 const JOIN_ADVICE =
-  'give all processes the same key and label, and different names; in containers, set bind to 0.0.0.0 (HEARSAY_BIND=0.0.0.0), and connect them to one network'
+  'give all processes the same key and label, and different names or none (unset HEARSAY_NAME); in containers, set bind to 0.0.0.0 (HEARSAY_BIND=0.0.0.0), and connect them to one network'
 
 /** Identifies a data directory as the same machine after every restart. */
 export interface DirectoryIdentity {

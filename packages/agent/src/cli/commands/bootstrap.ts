@@ -14,5 +14,6 @@ async function run(options: ClientOptions): Promise<void> {
   const { client, output } = createContext(options)
   const response = await client.bootstrap()
   if (output.mode === 'json') output.json(response)
-  else output.line(response.started ? 'started a cluster' : 'this agent is already in a cluster')
+  else if (response.started) output.line('started a cluster')
+  else output.line('this node is already in a cluster; if that has no quorum, see "hearsay take-over"')
 }

@@ -39,7 +39,7 @@ describe('hearsay bootstrap', () => {
     const bootstrap = async (): Promise<string> => (await runCli(['bootstrap', '--http', httpAddress])).stdout
     expect([await bootstrap(), await bootstrap()]).toEqual([
       'started a cluster\n',
-      'this agent is already in a cluster\n',
+      'this node is already in a cluster; if that has no quorum, see "hearsay take-over"\n',
     ])
     await node.ready()
   })

@@ -86,5 +86,5 @@ function describeStatus(node: Witness): string {
   if (own !== undefined)
     return `${node.name} is a voter, with ${voters.flatMap((one) => (one === own ? [] : nameVoter(one))).join(', ')}`
   if (voters.length === 0) return `${node.name} has joined, and waits to hear from a member with a map or a singleton`
-  return `${node.name} has joined, and gets a vote once two servers run`
+  return `${node.name} has no vote, and gets one once two servers run`
 }

@@ -1,5 +1,6 @@
 import { badOption, checkString, copyPayload, HearsayError } from 'hearsay-common'
 import type { PeerId } from '../../core/env.ts'
+import { machineAt } from '../../core/machine.ts'
 import type { SeedSource } from '../../host/seed-source.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { type QueryEngine, type QueryOptions, type RunningQuery, validateQueryOptions } from '../serf/index.ts'
@@ -14,7 +15,10 @@ export interface SeedState {
   readonly seed: string
   /** The number of addresses that the seed resolves to. This node's own address is counted if it is among them. */
   readonly addresses: number
-  /** Whether the seed resolves to the address of a live member. This node counts as a live member. */
+  /**
+   * Whether the seed resolves to the address of a live member, including this node, or to the host of another one. A
+   * reload moves a server's workers to other ports. Loopback addresses must match in full.
+   */
   readonly isMember: boolean
 }
 
@@ -98,17 +102,15 @@ export class Diagnosis {
    */
   seeds(): Promise<readonly SeedState[]> {
     const { membership, node } = this.#context
-    const liveAddresses = new Set(
-      node
-        .members()
-        .filter(({ status }) => status === 'alive' || status === 'suspect')
-        .map(({ address }) => address),
-    )
+    const live = node.members().filter(({ status }) => status === 'alive' || status === 'suspect')
+    const addresses = new Set(live.map(({ address }) => address))
+    const hosts = new Set(live.flatMap(({ host, self }) => (self || machineAt(host) === 'localhost' ? [] : host)))
+    const isLive = (peer: PeerId): boolean =>
+      addresses.has(membership.addressOf(peer)) || hosts.has(membership.hostOf(peer))
     return Promise.all(
       membership.seeds.map(async (seed) => {
         const peers = await this.#resolveSeed(seed)
-        const isMember = peers.some((peer) => liveAddresses.has(membership.addressOf(peer)))
-        return { seed: seed.text, addresses: peers.length, isMember }
+        return { seed: seed.text, addresses: peers.length, isMember: peers.some(isLive) }
       }),
     )
   }

@@ -7,15 +7,13 @@ import { awaitOriginal, formerAddressOf } from './moved-voter.ts'
 import type { LedgerState } from './protocol/messages.ts'
 import type { QuorumLayer } from './protocol/quorum-layer.ts'
 import { type Machine, STORAGES } from './protocol/roster.ts'
-import { Usage, USAGE_PERIOD_MS, type UsageOwner } from './usage.ts'
+import { Usage } from './usage.ts'
 import { VoteFiles } from './vote-files.ts'
 
 /** How often a process checks whether those of an older version have ended, in milliseconds. */
 const POLL_MS = 100
 /** The longest wait for a member whose status could show that this directory is a copy, in milliseconds. */
 const STATUS_TIMEOUT_MS = 5000
-/** A fresh copy has the same count as its original. At a new address, it loses that tie by this much, in seconds. */
-const MOVE_PENALTY_SECONDS = (2 * USAGE_PERIOD_MS) / 1000
 
 /**
  * How far a process has come in taking its machine's place.
@@ -29,9 +27,11 @@ const MOVE_PENALTY_SECONDS = (2 * USAGE_PERIOD_MS) / 1000
 export type AttachmentState = 'reading' | 'waiting' | 'checking' | 'open' | 'failed'
 
 /** The interface that an {@link Attachment} needs from the quorum. */
-export interface AttachmentOwner extends UsageOwner {
+export interface AttachmentOwner {
   /** Starts the protocol for {@link Attachment.machine}. */
   attach(files: VoteFiles | undefined, stored: readonly LedgerState[]): void
+  isCutOff(): boolean
+  onChange(): void
 }
 
 /** Gives a process the identity and the votes of its machine. */
@@ -73,7 +73,7 @@ export class Attachment {
     context.hook('start', () => void this.#guard(() => this.#read()))
     context.hook('close', async () => {
       this.#opening.resolve()
-      await Promise.all([this.#files?.close(), this.#usage?.close()])
+      await Promise.all([this.#files?.close(), this.#usage?.settled()])
     })
   }
 
@@ -82,10 +82,10 @@ export class Attachment {
     return this.#data.isRegistered() ? this.#data.group() : ''
   }
 
-  /** See `Status.usedSince`. */
-  get usedSince(): number {
-    const isDoubtful = this.#hasMoved && this.state !== 'open'
-    return (this.#usage?.since ?? 0) + (isDoubtful ? MOVE_PENALTY_SECONDS : 0)
+  /** See `Status.usedSeconds`. A fresh copy has the count of its original, and loses that tie if only it has moved. */
+  get usedSeconds(): number {
+    const hasStayed = !this.#hasMoved && this.state !== 'open'
+    return (this.#usage?.seconds ?? 0) + Number(hasStayed)
   }
 
   /**
@@ -107,7 +107,7 @@ export class Attachment {
     const rival = layer.rival?.status.machine
     const original = rival?.id === this.machine.id ? rival.name : undefined
     if (this.state === 'open' && original !== undefined) this.#usage?.markAsCopy(original)
-    if (this.state !== 'checking') return
+    if (this.state !== 'checking' || layer.awaitsTwin) return
     if (this.#checksUntil === undefined) {
       this.#checksUntil = host.now() + STATUS_TIMEOUT_MS
       host.schedule(STATUS_TIMEOUT_MS + 1, () => this.#owner.onChange())
@@ -148,7 +148,7 @@ export class Attachment {
       this.machine = { ...this.machine, id: identity.id, createdAt: identity.createdAt, storage }
       this.#files = new VoteFiles(host.files, this.#data, settings.dataDir, Number.parseInt(node.instance, 16), run)
       await this.#awaitOlderProcesses(this.#files)
-      this.#usage = new Usage(context, settings.dataDir, identity.id, this.#owner)
+      this.#usage = new Usage(context, settings.dataDir, identity.id, () => this.#owner.isCutOff())
       const { address, copyOf } = this.#usage.stored
       if (copyOf !== undefined) return this.#replaceIdentity(copyOf)
       stored = await this.#files.load(identity.id)
@@ -157,7 +157,6 @@ export class Attachment {
     if (node.isClosed) return
     this.state = this.#files === undefined ? 'open' : 'checking'
     this.problem = undefined
-    this.#usage?.resume()
     if (this.state === 'open') this.#opening.resolve()
     this.#owner.attach(this.#files, stored)
     if (stored.length > 0) await this.checkLocks()

@@ -31,8 +31,9 @@ export class Unheard {
     return !this.#hasWaited && this.#context.membership.seeding.unanswered(false).length > 0
   }
 
-  /** The names of the members that ask this node to found no cluster. */
+  /** The names of the members that ask this node to found no cluster. After its own first minute, it no longer listens. */
   get vetoers(): string[] {
+    if (this.#hasWaited) return []
     return this.#layer.peers.known.flatMap(({ status }) => (status.awaitsSeeds ? status.machine.name : []))
   }
 

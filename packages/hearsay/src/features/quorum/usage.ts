@@ -3,8 +3,8 @@ import type { Context } from '../../plugin-api/context.ts'
 import { type DataDirectory, dataDirectory } from '../../plugin-api/data-directory.ts'
 import { readJson, writeSecretJson } from '../../plugin-api/json-file.ts'
 
-/** The time between two writes of the file, in milliseconds. */
-export const USAGE_PERIOD_MS = 30_000
+/** The time between two writes of the file, and the time after which one is overdue, in milliseconds. */
+const WRITES = { everyMs: 30_000, overdueMs: 35_000 } as const
 
 /** The contents of the file `usage`. */
 interface UsageRecord {
@@ -18,70 +18,57 @@ interface UsageRecord {
   readonly copyOf?: string | undefined
 }
 
-/** The interface that a {@link Usage} needs from the quorum. */
-export interface UsageOwner {
-  isCutOff(): boolean
-  onChange(): void
-}
-
 /** Counts the time for which a data directory has been in use, which tells it from its copies. See README.md. */
 export class Usage {
-  /**
-   * The wall-clock second since which the directory would have been in use without a break. It is constant while the
-   * time counts, so that it causes no messages.
-   */
-  since = 0
-  /** The record that this process has last read or stored. */
+  /** The record that this process has last read or stored. Its count never decreases. */
   stored: UsageRecord
   readonly #context: Context
   readonly #data: DataDirectory
-  readonly #owner: UsageOwner
   readonly #path: string
-  /** The same instant as {@link since}, by the host's `now()`. A step of the wall clock therefore adds no time. */
-  #sinceMs = 0
+  readonly #isCutOff: () => boolean
+  /** When this process took the stored count, by the host's `elapsed()`. It is infinite if an earlier process did. */
+  #countedAt = Number.NEGATIVE_INFINITY
+  /** The verdict that the next write stores. */
   #copyOf: string | undefined
-  /** The state of the latest write. There is at most one at a time. */
-  #write: 'stored' | 'pending' | 'failed' = 'stored'
-  #writing = Promise.resolve()
+  /** The write that is under way. */
+  #writing: Promise<void> | undefined
 
   /** @throws {HearsayError} `ERR_FILE` */
-  constructor(context: Context, dataDir: string, machine: number, owner: UsageOwner) {
+  constructor(context: Context, dataDir: string, machine: number, isCutOff: () => boolean) {
     this.#context = context
     this.#data = context.use(dataDirectory)
-    this.#owner = owner
     this.#path = `${context.host.files.resolve(dataDir)}/usage`
+    this.#isCutOff = isCutOff
     this.stored = this.#read(machine)
   }
 
-  /** Lets the count continue from the stored one, without the time since then. */
-  resume(): void {
-    const { host } = this.#context
-    this.since = Math.max(0, Math.floor(host.wallClock() / 1000) - this.stored.seconds)
-    this.#sinceMs = host.now() - 1000 * this.stored.seconds
+  /**
+   * The present count. A process that is cut off or frozen, or whose volume has been taken away, adds nothing, so it
+   * cannot outrank the one that has taken its place.
+   */
+  get seconds(): number {
+    const recentMs = this.#context.host.elapsed() - this.#countedAt
+    const isInUse = recentMs < WRITES.overdueMs && !this.#isCutOff()
+    return this.stored.seconds + (isInUse ? Math.round(recentMs / 1000) : 0)
   }
 
-  /** Stores the count from now on. Call it when the directory's maps are opened. */
+  /** Counts from now on. Call it when the directory's maps are opened. */
   start(): void {
-    const { host, node } = this.#context
-    if (node.isClosed || this.stored.copyOf !== undefined) return
-    // A process that is cut off, or whose disk has been taken away, must not outrank the one that has taken its place.
-    const hasCounted = this.#write === 'stored' && !this.#owner.isCutOff()
-    if (!hasCounted) this.resume()
+    if (this.stored.copyOf !== undefined) return
     this.#store()
-    host.schedule(USAGE_PERIOD_MS, () => this.start())
-    if (!hasCounted) this.#owner.onChange()
+    this.#context.host.schedule(WRITES.everyMs, () => this.start())
   }
 
   /** Stores that the directory is a copy. @param original - The name of the member that has its original. */
   markAsCopy(original: string): void {
     if (this.#copyOf !== undefined) return
     this.#copyOf = original
-    void this.#writing.then(() => this.#context.node.isClosed || this.#store())
+    void this.settled().then(() => this.#store())
   }
 
-  /** Resolves when no write is under way. */
-  close(): Promise<void> {
-    return this.#writing
+  /** Resolves when the write that is under way has ended. */
+  async settled(): Promise<void> {
+    await this.#writing
   }
 
   #read(machine: number): UsageRecord {
@@ -93,24 +80,24 @@ export class Usage {
 
   /** A failure is not reported, because the votes and the maps report the disk. The next period tries again. */
   #store(): void {
-    if (this.#write === 'pending') return
-    this.#write = 'pending'
-    this.#writing = this.#replaceFile().then(
-      () => void (this.#write = 'stored'),
-      () => void (this.#write = 'failed'),
-    )
+    if (this.#context.node.isClosed) return
+    this.#writing ??= this.#replaceFile()
+      .catch(() => {})
+      .finally(() => (this.#writing = undefined))
   }
 
   async #replaceFile(): Promise<void> {
     const { host, node } = this.#context
     const { machine } = this.stored
     const slot = this.#data.slot()
-    if (slot === undefined || this.#data.isRemoved()) throw new Error('this process may not write to the directory')
-    const copyOf = this.#copyOf ?? this.#read(machine).copyOf // another worker may have found that out
-    const seconds = Math.floor((host.now() - this.#sinceMs) / 1000)
-    const record = { machine, seconds, address: node.address, copyOf }
+    if (slot === undefined || this.#data.isRemoved()) return
+    const countedAt = host.elapsed()
+    const shared = this.#read(machine) // another worker may have counted further, or have met the original
+    const seconds = Math.max(this.seconds, shared.seconds)
+    const record = { machine, seconds, address: node.address, copyOf: this.#copyOf ?? shared.copyOf }
     await writeSecretJson({ files: host.files, port: slot }, this.#path, record)
     this.stored = record
+    this.#countedAt = countedAt
   }
 }
 

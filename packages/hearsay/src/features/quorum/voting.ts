@@ -100,6 +100,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
           hasHeardAll: () => this.#hasHeardAll,
           mayFound: () => this.#mayFound,
           awaitsSeeds: () => this.#unheard.awaitsSeeds,
+          usedSeconds: () => this.#attachment.usedSeconds,
           isListed: () => this.#listing.isListed,
           isOnlyLiveListed: () => this.#listing.isOnlyLive,
           isOnlyWitness: () => this.#witness === 'only',
@@ -363,13 +364,13 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
 
   /** Renews {@link #machine}, and returns the fields of the status that this node decides. */
   #describeSelf(): OwnStatus {
-    const { machine, group, usedSince, state } = this.#attachment
+    const { machine, group, state } = this.#attachment
     const isWitness = this.#role === ROLES.witness
     const hasChanged = machine.id !== this.#machine.id || isWitness !== this.#machine.isWitness
     if (hasChanged) this.#machine = { ...machine, isWitness }
     const isDone = this.#role === ROLES.member && this.#need !== 'lease'
     const unfitness = Math.max(this.#unfitness, isDone ? UNFITNESS.leaving : UNFITNESS.none)
-    return { machine: this.#machine, group, usedSince, isOpen: state === 'open', role: this.#role, unfitness }
+    return { machine: this.#machine, group, isOpen: state === 'open', role: this.#role, unfitness }
   }
 
   /** A sole voter accepts every change. One that has missed several has served from an old copy of its directory. */

@@ -29,6 +29,8 @@ export interface QuorumOwner {
   mayFound(): boolean
   /** Returns whether this process waits for a seed that may hide a cluster. */
   awaitsSeeds(): boolean
+  /** Returns for how long this process's data directory has been in use. */
+  usedSeconds(): number
   /** Returns whether a `join` name has listed this machine. */
   isListed(): boolean
   /** Returns whether the entries of `join` have recently listed nothing but the hosts of live members. */

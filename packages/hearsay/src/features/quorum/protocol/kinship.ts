@@ -17,10 +17,12 @@ export function reviewKinship(
   const byMachine = Map.groupBy(all, ({ machine }) => machine.id)
   // The verdict of one worker holds for its whole directory, and outlasts the original.
   const isKnownCopy = (one: Description): boolean => siblingsOf(one, byMachine).some((sibling) => sibling.isCopy)
+  const heardAs = (one: Description): number => all.indexOf(siblingsOf(one, byMachine)[0] ?? one)
   const isCopyOf = (one: Description, other: Description): boolean => {
     if (!areTwins(one, other) || isKnownCopy(other)) return false
     // A new worker is no copy beside the older workers of its own directory.
-    return isKnownCopy(one) || yieldsTo(seniorOf(one, byMachine), seniorOf(other, byMachine))
+    const isNewer = heardAs(one) > heardAs(other)
+    return isKnownCopy(one) || yieldsTo(seniorOf(one, byMachine), seniorOf(other, byMachine), isNewer)
   }
   const isCopy = (one: Description): boolean =>
     byMachine.get(one.machine.id)?.some((other) => isCopyOf(one, other)) === true
@@ -53,7 +55,8 @@ export function withoutTwinExits(state: LedgerState, sender: Description, peers:
   return { ...state, holders: state.holders.filter(({ instance, hasExited }) => !hasExited || !twins.has(instance)) }
 }
 
-function areTwins(a: Description, b: Description): boolean {
+/** Returns whether two processes have one machine id, but do not share a directory's locks. */
+export function areTwins(a: Description, b: Description): boolean {
   return a.machine.id === b.machine.id && a.group !== b.group && a.group !== '' && b.group !== ''
 }
 
@@ -67,17 +70,21 @@ function seniorOf(one: Description, byMachine: ReadonlyMap<number, readonly Desc
   return siblingsOf(one, byMachine).reduce((best, next) => (compareClaims(next, best) < 0 ? next : best), one)
 }
 
-/** Of two groups with one identity, the one with the worse claim is the copy. Two branches that serve are a fork instead. */
-function yieldsTo(one: Description, other: Description): boolean {
+/**
+ * Of two groups with one identity, the one with the worse claim is the copy. Two branches that serve are a fork instead.
+ * @param isNewer - Whether this process has heard of the first group later. That decides until both have told their counts.
+ */
+function yieldsTo(one: Description, other: Description, isNewer: boolean): boolean {
   const isFork = one.branch !== other.branch && one.isOpen
-  return !isFork && compareClaims(one, other) > 0
+  const isUndecided = one.isOpen === other.isOpen && (one.usedSeconds === undefined || other.usedSeconds === undefined)
+  return !isFork && (isUndecided ? isNewer : compareClaims(one, other) > 0)
 }
 
 /** A process that uses its maps comes first, and then the one whose directory has been in use for longer. */
 function compareClaims(a: Description, b: Description): number {
   const byGroup = Number(a.group > b.group) - Number(a.group < b.group)
   const byUse = Number(b.isOpen) - Number(a.isOpen)
-  return byUse || a.usedSince - b.usedSince || byGroup
+  return byUse || (b.usedSeconds ?? -1) - (a.usedSeconds ?? -1) || byGroup
 }
 
 /** Returns whether another directory has taken part in a takeover under the identity of a process that has served. */

@@ -35,8 +35,11 @@ export interface Status {
   readonly cluster: number
   /** Identifies the latest takeover in its roster. It is 0 if there has been none. */
   readonly branch: number
-  /** The wall-clock second since which its directory would have been in use without a break, or 0 if it has none. */
-  readonly usedSince: number
+  /**
+   * For how long its directory had been in use when it heard of a twin: a process with its machine id and another group.
+   * It is set exactly while a twin is live, and does not change meanwhile.
+   */
+  readonly usedSeconds?: number | undefined
   /** Whether it has begun to use its directory's maps. */
   readonly isOpen: boolean
   readonly role: number
@@ -185,7 +188,7 @@ const EXCHANGE_FIELDS = {
       group: TEXT,
       cluster: UINT,
       branch: UINT,
-      usedSince: UINT,
+      usedSeconds: optional(UINT),
       isOpen: FLAG,
       role: UINT,
       unfitness: UINT,

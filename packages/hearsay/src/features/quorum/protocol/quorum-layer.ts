@@ -46,7 +46,7 @@ export interface QuorumMembers {
 /** The fields of a process's status that its node decides. */
 export type OwnStatus = Omit<
   Description,
-  'cluster' | 'branch' | 'hasHadLease' | 'isStranded' | 'isCopy' | 'awaitsSeeds'
+  'cluster' | 'branch' | 'hasHadLease' | 'isStranded' | 'isCopy' | 'awaitsSeeds' | 'usedSeconds'
 >
 
 /**
@@ -155,6 +155,11 @@ export class QuorumLayer implements Layer<QuorumMessage> {
    */
   get rival(): KnownPeer | undefined {
     return this.#rivals.first
+  }
+
+  /** See `Rivals.awaitsTwin`. */
+  get awaitsTwin(): boolean {
+    return this.#rivals.awaitsTwin
   }
 
   /** Starts the protocol. @param stored - The ledgers in its data directory. */
@@ -280,11 +285,11 @@ export class QuorumLayer implements Layer<QuorumMessage> {
   }
 
   get #self(): Description {
-    const { machine, group, usedSince, isOpen, role, unfitness } = this.#own as OwnStatus
+    const { machine, group, isOpen, role, unfitness } = this.#own as OwnStatus
     return {
       machine,
       group,
-      usedSince,
+      usedSeconds: this.#rivals.usedSeconds,
       isOpen,
       role,
       unfitness: Math.max(unfitness, this.#acceptor.isSick ? UNFITNESS.sick : UNFITNESS.none),

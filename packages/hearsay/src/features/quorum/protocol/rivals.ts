@@ -1,12 +1,16 @@
 import { GIVE_UP_MS } from './attendance.ts'
 import type { QuorumContext } from './context.ts'
-import { reviewKinship } from './kinship.ts'
+import { areTwins, reviewKinship } from './kinship.ts'
 import type { KnownPeer } from './peers.ts'
 
 /** Finds the processes for which this one must stand back. See README.md. */
 export class Rivals {
   /** The peer that shows this process's directory to be a copy. Once the copied maps are open, {@link review} never clears it. */
   original: KnownPeer | undefined
+  /** See `Status.usedSeconds`. */
+  usedSeconds: number | undefined
+  /** Whether a twin has not shown yet that it has heard of this process. It may be a dead process of this very directory. */
+  awaitsTwin = false
   readonly #context: QuorumContext
   /** Since when this process has been stranded, by `env.now()`. It is infinite while it is not. */
   #strandedSince = Number.POSITIVE_INFINITY
@@ -42,12 +46,15 @@ export class Rivals {
     return isOlder || env.now() - Math.max(joinedAt, this.#strandedSince) >= GIVE_UP_MS.diskless
   }
 
-  /** Updates {@link original} and the kinship of the peers. Call it when a status or the roster's takeover has changed. */
+  /** Updates the fields above, and the kinship of the peers. Call it when a status or the roster's takeover has changed. */
   review(): void {
-    const { ledger, peers } = this.#context
+    const { ledger, owner, peers } = this.#context
     const self = this.#context.self()
     const ofThisCluster = peers.heard.filter(({ status }) => !peers.isForeign(status))
-    const original = reviewKinship(self, ledger.roster.takeover, ofThisCluster)
+    const twins = ofThisCluster.filter(({ status }) => areTwins(self, status))
+    this.usedSeconds = twins.length === 0 ? undefined : (this.usedSeconds ?? owner.usedSeconds())
+    this.awaitsTwin = twins.length > 0 && twins.every(({ status }) => status.usedSeconds === undefined)
+    const original = reviewKinship({ ...self, usedSeconds: this.usedSeconds }, ledger.roster.takeover, ofThisCluster)
     this.original = original ?? (self.isOpen ? this.original : undefined)
   }
 }
