@@ -333,7 +333,7 @@ it.for([0, 1000, 2000, 3000])(
     await site.net.advance(afterMs)
     repair()
     await site.net.advance(60_000)
-  expect(await site.read(successor)).toEqual(ALL_SESSIONS)
+    expect(await site.read(successor)).toEqual(ALL_SESSIONS)
     expect(new TextDecoder().decode(disk.readFile('/data/usage'))).not.toContain('copyOf')
   },
 )

@@ -158,6 +158,11 @@ export class Disk {
     this.#schedule(false)
   }
 
+  /** Counts some ended members among the writers of this member's copy. */
+  standInFor(ids: Iterable<number>): void {
+    this.#ids = [...this.#ids, ...ids]
+  }
+
   adopt(copy: StoredCopy): void {
     this.#adopted.push(copy)
     this.#unread.set(copy, '')

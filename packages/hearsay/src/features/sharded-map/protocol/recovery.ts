@@ -132,6 +132,7 @@ export class Recovery {
     for (let isDone = !isColdStart && !mayBeOutdated && away.length === 0; !isDone; ) {
       const since = (this.#waitingSince ??= env.now())
       const isBusy = yield* this.search(known)
+      if (!isBusy && this.#standInForUnstored(present)) yield 0 // that has abandoned this view change
       // Keep waiting for as long as a process that is not a member has a copy open on this host, if that copy may have
       // the newest data.
       isDone = env.now() >= since + waitMs() && !(isBusy && isInDoubt && (isColdStart || mayBeOutdated))
@@ -205,8 +206,23 @@ export class Recovery {
   /** After a search has found nothing, the missing copies of this machine are gone, for example because they were damaged. */
   #onSearched(change: Readonly<ViewChange>): void {
     const { self } = this.#replica
-    if (change !== this.#replica.change || self.cluster === 0) return
+    if (change !== this.#replica.change || self.cluster === 0 || this.#standInForUnstored(change.present)) return
     for (const { id, machine, hasDisk } of this.awaited) if (hasDisk && machine === self.machine) this.onExited(id)
+  }
+
+  /**
+   * An owner of this machine whose id is on none of its copies has never stored anything, as on a full disk, and so has
+   * acknowledged no write. Call it after a search that has seen every copy. Returns whether it has started a view change.
+   */
+  #standInForUnstored(present: ReadonlySet<number>): boolean {
+    const { disk, history, self, viewChanger } = this.#replica
+    if (disk === undefined || self.cluster === 0) return false
+    const own = history.unsettledOwners().filter(({ machine }) => machine === self.machine)
+    const unstored = new Set(own.map(({ id }) => id)).difference(present).difference(new Set(disk.ids))
+    if (unstored.size === 0) return false
+    disk.standInFor(unstored)
+    viewChanger.restart()
+    return true
   }
 
   /** Gives up on members that have been silent for too long. Starts a view change, which tells the other members. */
