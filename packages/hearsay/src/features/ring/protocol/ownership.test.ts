@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { Env, PeerId } from '../../../core/env.ts'
+import type { QuorumLease } from '../../../core/ports.ts'
 import { closedStatus, type RingPeers } from './ownership.ts'
 import type { RingEvent, RingMessage, RingStatus } from './protocol.ts'
 import { RingLayer } from './ring-layer.ts'
@@ -12,7 +13,7 @@ const CLAIM = { weight: 1, claims: [{ shard: SHARD, generation: 1 }] }
 const NEWCOMER = { members: [{ instance: UNKNOWN, version: 1 }] }
 
 /** One member with scripted peers, for orders of messages that a network rarely produces. It serves all but `SHARD`. */
-function createMember() {
+function createMember(lease?: QuorumLease) {
   const sent: (RingStatus & { to: PeerId })[] = []
   const events: RingEvent[] = []
   let now = 0
@@ -27,7 +28,7 @@ function createMember() {
   const peers = { neighbors: [OLD, OTHER], instanceOf: Number, nameOf: String, locationOf: () => ({ zone: '' }) }
   const layer = new RingLayer(env, peers as unknown as RingPeers, 'self', () => MAX_PAUSE_MS)
   for (const peer of peers.neighbors) layer.onEvent({ type: 'member-joined', member: { peer } } as never)
-  const ownership = layer.open('ring', 1, TIMEOUT_MS)
+  const ownership = layer.open('ring', 1, TIMEOUT_MS, lease)
   const advance = (ms: number): void => {
     const end = now + ms
     while (timer !== undefined && timer.at <= end) {
@@ -101,6 +102,23 @@ describe('ownership in a large ring', () => {
 })
 
 describe('ownership', () => {
+  it('asks a peer again that the quorum no longer keeps apart', () => {
+    const apart = new Set<PeerId>()
+    const lease = { term: 1, lineage: 5, knowsAllHolders: true, isApart: (peer: PeerId) => apart.has(peer) }
+    const { ownership, sent, advance, hear } = createMember(lease as QuorumLease)
+    apart.add(OTHER)
+    hear(OTHER, 2, { cluster: 5 })
+    advance(5000)
+    expect(ownership.members).toMatchObject([{ peer: OLD }])
+    apart.clear()
+    sent.length = 0
+    ownership.onLease()
+    advance(1000)
+    expect(sent[0]).toMatchObject({ to: OTHER, wantsReply: true })
+    hear(OTHER, 2, { cluster: 5 })
+    expect([ownership.members.length, ownership.isConfirmed]).toEqual([2, true])
+  })
+
   it('serves a gained shard only when every peer has seen the change, and keeps serving the others', () => {
     const { ownership, kept, hear } = createMember()
     ownership.claim([SHARD])

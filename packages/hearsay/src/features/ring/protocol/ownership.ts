@@ -83,6 +83,8 @@ class Peer {
   /** Whether the peer will open the ring once all members have answered it. */
   isWaiting = false
   isBusy = false
+  /** Whether its last status was taken for a closed one, because the quorum kept it apart. */
+  wasApart = false
   cluster = 0
   seen = 0
   /** The member versions that the peer has reported but this node has not seen yet. */
@@ -530,6 +532,7 @@ export class Ownership implements ShardOwnership {
     if (isNew || held.size < peer.held.size) Object.assign(peer, NOT_WAITING) // progress restarts the timeout
     peer.isReplyDue ||= status.wantsReply || (isNew && (status.isOpen || peer.candidate !== undefined))
     peer.seen = status.seen
+    peer.wasApart = isForeign
     peer.cluster = status.cluster
     peer.isBusy = status.isOpen && status.isBusy
     peer.isWaiting = !status.isOpen && status.isBusy
@@ -647,6 +650,8 @@ export class Ownership implements ShardOwnership {
     this.#isConfirmed = this.hasJoined && this.#successors.size === 0 && (isExclusive || this.#self.weight === 0)
     for (const peer of this.#peers.values()) {
       if (peer.missing.length > 0) peer.missing = peer.missing.filter((member) => !this.#knows(member))
+      // A moved volume looks like a copy until its former process is declared failed. It does not announce itself again.
+      if (peer.wasApart && this.#lease?.isApart(peer.id) === false) peer.seen = 0
       const oldest = peer.candidate === undefined ? this.#firstVersion : this.#version
       const hasConfirmed = peer.seen >= oldest && peer.seen <= this.#version && peer.missing.length === 0
       const isHolder = this.#ownsAny(peer.held)
