@@ -232,6 +232,21 @@ describe('the directory of a sole server at a new address', () => {
     expect(copy.node.findings()).toMatchObject([{ code: 'ERR_FOREIGN_CLUSTER' }])
   })
 
+  it('yields to an original that has moved too, and has run only seconds longer', async () => {
+    for (let run = 0; run < 8; run++) {
+      const [site, image] = await takeImage()
+      const disk = site.net.disk(site.at(0).node)
+      await site.net.advance(3000 + run) // the groups' random ids must not decide
+      await site.net.settle(site.at(0).node.leave())
+      const hung = await site.add({ role: 'idle' })
+      site.net.pause(hung.node)
+      const disks = run % 2 === 0 ? [image, disk] : [disk, image]
+      for (const one of disks) await site.add({ disk: one })
+      await timeToReady(site, site.at(-1))
+      expect(await site.read(site.at(-1))).toEqual({ found: 0, errors: 0 })
+    }
+  })
+
   it('yields to its original although its clock is a day behind', async () => {
     const [site, image] = await takeImage()
     const { lookUp } = site
@@ -318,6 +333,23 @@ describe.for([1, 3])('a volume that has moved by force, among %i machines', (siz
       expect(await site.read(moved)).toEqual({ found: 0, errors: 0 })
     },
   )
+})
+
+it('keeps a volume in service that has moved while its former process was frozen for only seconds', async () => {
+  const site = await Site.open('disk', 1)
+  const { net } = site
+  const former = site.at(0)
+  net.pause(former.node)
+  const volume = net.disk(former.node).clone()
+  net.disk(former.node).fail()
+  site.listed.delete(former)
+  const moved = await site.add({ disk: volume })
+  await timeToReady(site, moved)
+  await net.advance(3000)
+  net.resume(former.node)
+  await net.advance(30_000)
+  expect(former.node.findings()).toContainEqual(expect.objectContaining({ code: 'ERR_FOREIGN_CLUSTER' }))
+  expect(await site.read(moved)).toEqual(ALL_SESSIONS)
 })
 
 it.for([0, 1000, 2000, 3000])(

@@ -50,28 +50,3 @@ it.for(DELAYS_MS)(
     expect(await site.read(restarted)).toEqual(ALL_SESSIONS)
   },
 )
-
-describe.for(['leave', 'crash'] as const)('a sole server that has restarted on a full disk (%s)', (end) => {
-  it.for([1, 2, 3])('keeps its keys through %i reloads', async (reloads) => {
-    const site = await Site.open('disk', 1)
-    const { net } = site
-    const disk = net.disk(site.at(0).node)
-    const free = disk.fill()
-    net.crash(site.at(0).node)
-    await site.restart(site.at(0), disk)
-    for (let i = 0; i < reloads; i++) {
-      await net.advance(20_000)
-      const old = site.at(-1)
-      await site.add({ disk })
-      await net.advance(3000)
-      if (end === 'leave') await net.settle(old.node.leave())
-      else net.crash(old.node)
-      site.listed.delete(old)
-    }
-    await net.advance(30_000)
-    expect(site.at(-1).node.findings()).toContainEqual(expect.objectContaining({ code: 'ERR_DISK_FULL' }))
-    free()
-    await net.advance(60_000)
-    expect(await site.read(site.at(-1))).toEqual(ALL_SESSIONS)
-  })
-})

@@ -108,7 +108,13 @@ class Member implements ShardOwnership, RingPeer {
     })
     // Each member has its own host, so it finds no other copies to adopt.
     if (disk !== undefined)
-      this.replication.attach(disk.read(), { group: () => '', search: (_, onDone) => onDone(false), release() {} })
+      this.replication.attach(disk.read(), {
+        isDamaged: false,
+        onSettled() {},
+        group: () => '',
+        search: (_, onDone) => onDone(false),
+        release() {},
+      })
   }
 
   know(group: readonly Member[]): void {

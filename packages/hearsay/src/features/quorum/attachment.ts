@@ -73,7 +73,7 @@ export class Attachment {
     context.hook('start', () => void this.#guard(() => this.#read()))
     context.hook('close', async () => {
       this.#opening.resolve()
-      await Promise.all([this.#files?.close(), this.#usage?.settled()])
+      await Promise.all([this.#files?.close(), this.#usage?.close()])
     })
   }
 

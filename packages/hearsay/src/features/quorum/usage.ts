@@ -5,6 +5,8 @@ import { readJson, writeSecretJson } from '../../plugin-api/json-file.ts'
 
 /** The time between two writes of the file, and the time after which one is overdue, in milliseconds. */
 const WRITES = { everyMs: 30_000, overdueMs: 35_000 } as const
+/** A process that could not run for this long counts as frozen, in milliseconds. */
+const FROZEN_MS = 2000
 
 /** The contents of the file `usage`. */
 interface UsageRecord {
@@ -26,8 +28,8 @@ export class Usage {
   readonly #data: DataDirectory
   readonly #path: string
   readonly #isCutOff: () => boolean
-  /** When this process took the stored count, by the host's `elapsed()`. It is infinite if an earlier process did. */
-  #countedAt = Number.NEGATIVE_INFINITY
+  /** When this process took the stored count, by the host's two clocks. It is undefined if an earlier process did. */
+  #countedAt: { readonly elapsed: number; readonly now: number } | undefined
   /** The verdict that the next write stores. */
   #copyOf: string | undefined
   /** The write that is under way. */
@@ -47,14 +49,17 @@ export class Usage {
    * cannot outrank the one that has taken its place.
    */
   get seconds(): number {
-    const recentMs = this.#context.host.elapsed() - this.#countedAt
-    const isInUse = recentMs < WRITES.overdueMs && !this.#isCutOff()
+    const { host } = this.#context
+    if (this.#countedAt === undefined) return this.stored.seconds
+    const recentMs = host.elapsed() - this.#countedAt.elapsed
+    const pausedMs = recentMs - (host.now() - this.#countedAt.now)
+    const isInUse = recentMs < WRITES.overdueMs && pausedMs < FROZEN_MS && !this.#isCutOff()
     return this.stored.seconds + (isInUse ? Math.round(recentMs / 1000) : 0)
   }
 
   /** Counts from now on. Call it when the directory's maps are opened. */
   start(): void {
-    if (this.stored.copyOf !== undefined) return
+    if (this.stored.copyOf !== undefined || this.#context.node.isClosed) return
     this.#store()
     this.#context.host.schedule(WRITES.everyMs, () => this.start())
   }
@@ -63,11 +68,13 @@ export class Usage {
   markAsCopy(original: string): void {
     if (this.#copyOf !== undefined) return
     this.#copyOf = original
-    void this.settled().then(() => this.#store())
+    void Promise.resolve(this.#writing).then(() => this.#store())
   }
 
-  /** Resolves when the write that is under way has ended. */
-  async settled(): Promise<void> {
+  /** Stores the final count, which tells the directory from a snapshot of its last seconds. */
+  async close(): Promise<void> {
+    await this.#writing
+    if (this.#countedAt !== undefined) this.#store()
     await this.#writing
   }
 
@@ -80,7 +87,7 @@ export class Usage {
 
   /** A failure is not reported, because the votes and the maps report the disk. The next period tries again. */
   #store(): void {
-    if (this.#context.node.isClosed) return
+    if (this.#context.isHalted()) return
     this.#writing ??= this.#replaceFile()
       .catch(() => {})
       .finally(() => (this.#writing = undefined))
@@ -91,7 +98,7 @@ export class Usage {
     const { machine } = this.stored
     const slot = this.#data.slot()
     if (slot === undefined || this.#data.isRemoved()) return
-    const countedAt = host.elapsed()
+    const countedAt = { elapsed: host.elapsed(), now: host.now() }
     const shared = this.#read(machine) // another worker may have counted further, or have met the original
     const seconds = Math.max(this.seconds, shared.seconds)
     const record = { machine, seconds, address: node.address, copyOf: this.#copyOf ?? shared.copyOf }

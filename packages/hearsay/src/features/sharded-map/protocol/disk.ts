@@ -59,6 +59,10 @@ export interface StoredCopy {
 
 /** The copies of a map in this node's data directory. */
 export interface Directory {
+  /** Whether a copy has been set aside as damaged since a view last settled here. It may have had the latest history. */
+  readonly isDamaged: boolean
+  /** Call it when a settled view has been stored. */
+  onSettled(): void
   /** See `Replica.group`. */
   group(): string
   /**
@@ -176,6 +180,7 @@ export class Disk {
     invariant(this.#unread.size === 0, 'a copy is emptied only after it has been loaded')
     this.#ids = this.#ids.filter((id, i) => i === 0 || history.has(id))
     for (const copy of this.#adopted.splice(0)) this.directory.release(copy)
+    this.directory.onSettled()
   }
 
   /**

@@ -153,9 +153,13 @@ export class Recovery {
     // applies if the history is empty, because the members then cannot know whether such a disk exists.
     const mayReturn = away.some((one) => one.view.hasDisks && !history.hasCollected(one.view))
     if (mayBeOutdated || mayReturn || (view.hasDisks && history.latest === 0)) tombstones.keep(TOMBSTONE_MS)
-    // If a member has returned under the same name but without its stored copy, that copy is lost.
+    // If a member has returned under the same name but without its stored copy, that copy is lost. Only its own machine
+    // can tell whether it has ever had one.
+    const unsettled = new Set(this.#replica.self.cluster === 0 ? [] : history.unsettledOwners().map(({ id }) => id))
+    const mayBeUnstored = ({ id, machine }: ViewMember): boolean =>
+      unsettled.has(id) && withDisks.some((one) => one.machine === machine)
     for (const member of away.flatMap(awaitedIn))
-      if (member.hasDisk && hasReturned(member)) history.exited.add(member.id)
+      if (member.hasDisk && hasReturned(member) && !mayBeUnstored(member)) history.exited.add(member.id)
     return away.length === 0 ? outages : history.outagesIn(present, owner.register !== undefined)
   }
 
@@ -216,7 +220,7 @@ export class Recovery {
    */
   #standInForUnstored(present: ReadonlySet<number>): boolean {
     const { disk, history, self, viewChanger } = this.#replica
-    if (disk === undefined || self.cluster === 0) return false
+    if (disk === undefined || disk.directory.isDamaged || self.cluster === 0) return false
     const own = history.unsettledOwners().filter(({ machine }) => machine === self.machine)
     const unstored = new Set(own.map(({ id }) => id)).difference(present).difference(new Set(disk.ids))
     if (unstored.size === 0) return false

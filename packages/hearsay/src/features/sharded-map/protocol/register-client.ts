@@ -9,7 +9,7 @@ import { until, type Work } from './work.ts'
 /** The ticks between two reads of the register while the members of the recorded view are missing. */
 const RETRY_TICKS = 12
 
-type RegisterUser = Pick<ReplicaContext, 'ownership' | 'history' | 'viewChanger' | 'self'> & {
+type RegisterUser = Pick<ReplicaContext, 'ownership' | 'history' | 'viewChanger' | 'self' | 'disk'> & {
   readonly recovery: Recovery
 }
 type Recorded = ViewRecord['members'][number]
@@ -19,7 +19,7 @@ type Recorded = ViewRecord['members'][number]
  *
  * Every member of that view had the whole history. If one of them is present, or its disk, this node has received the
  * history from it. If none is present, no holder is present either, and all shards are unavailable. If all of its
- * machines are present without the history, none has stored anything in that view.
+ * machines are present without the history, none has stored anything in that view, unless its copy was damaged.
  */
 export function* readRegister(
   replica: RegisterUser,
@@ -39,13 +39,16 @@ export function* readRegister(
     }
     if (history.includes(accepted)) return record
     const isBusy = members.length > 0 && (yield* recovery.search(new Set(change.present)))
+    const isDamaged = replica.disk?.directory.isDamaged === true
+    const hasOwnCopies = !isBusy && !isDamaged
     const isPresent = ({ machine, hasDisk }: Recorded): boolean =>
-      hasDisk && view.members.some((member) => member.machine === machine) && !(isBusy && machine === self.machine)
+      hasDisk && view.members.some((member) => member.machine === machine) && (hasOwnCopies || machine !== self.machine)
     const absent = members.filter((member) => !isPresent(member))
     change.isBlocked = absent.length > 0
     if (!change.isBlocked) return record
     const isGone = ({ machine, hasDisk, hasExited }: Recorded): boolean =>
       hasExited ||
+      (machine === self.machine && isDamaged && !isBusy) ||
       history.exited.has(machine) ||
       register.isGivenUp(machine, accepted.number) ||
       recovery.hasClosed({ instance: machine, hasDisk })
