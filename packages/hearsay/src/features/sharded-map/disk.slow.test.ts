@@ -452,19 +452,22 @@ describe('servers that run while others are down', () => {
     expect(codesOf(servers.at(0))).toEqual([])
   })
 
-  it('wait for an operator when the other voters return with empty disks, and then report the loss', async () => {
-    const servers = await filled(3)
-    const { net } = servers
-    const { node, map } = servers.at(0)
-    servers.kill([1, 2])
-    for (const index of [1, 2]) await servers.launch(index, { disk: new MemoryDisk() })
-    await net.advance(90_000)
-    expect([await servers.codeOf(map.get('key-0')), servers.losses]).toEqual(['ERR_EMPTY_RING', 0])
-    await net.settle(node.quorum.takeOver())
-    await net.until(() => servers.losses === 3)
-    await net.settle(map.ready())
-    expect(codesOf(servers.at(0))).toEqual([])
-  })
+  it.for([1, 2, 3, 4])(
+    'wait for an operator when the other voters return with empty disks, and then report the loss (%i)',
+    async (seed) => {
+      const servers = await filled(3, 3, seed)
+      const { net } = servers
+      const { node, map } = servers.at(0)
+      servers.kill([1, 2])
+      for (const index of [1, 2]) await servers.launch(index, { disk: new MemoryDisk() })
+      await net.advance(90_000)
+      expect([await servers.codeOf(map.get('key-0')), servers.losses]).toEqual(['ERR_EMPTY_RING', 0])
+      await net.settle(node.quorum.takeOver())
+      await net.until(() => servers.losses === 3)
+      await net.settle(map.ready())
+      expect(codesOf(servers.at(0))).toEqual([])
+    },
+  )
 })
 
 describe('a disk', () => {

@@ -174,6 +174,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
 
   override updateWeight(): void {
     super.updateWeight(this.#mayOwnKeys)
+    if (this.context.awaitsQuorum()) this.#replication.recovery.losses.onWaiting()
     this.#enter()
   }
 

@@ -10,7 +10,7 @@ export class LossReports {
   readonly #replica: ReportingReplica
   /** The members that were lost in the last view for which this node has reported its losses. */
   #reported: readonly ViewMember[] = []
-  /** The number of that view, or 0. */
+  /** The number of that view, or 0. See also {@link onWaiting}. */
   #reportedIn = 0
   /** This node has reported a loss that includes whatever the views up to this number have lost. */
   #coveredThrough = 0
@@ -24,15 +24,22 @@ export class LossReports {
     this.#coveredThrough = Math.max(this.#coveredThrough, view)
   }
 
+  /** Call it while this node waits for a quorum. It then counts as away, even if it has never been in a view. */
+  onWaiting(): void {
+    const { register } = this.#replica.owner
+    if (register === undefined || register.floor === 0) return
+    this.#reportedIn ||= register.read(this.#recordName)?.accepted.number ?? 1
+  }
+
   /**
    * Reports a new loss, or one that the others have had while this node was away. The voters keep the latest loss, with
    * the number of the last view that has lost keys as its digest.
    * @param outages - The outages in which the last copies of some shard are gone for good.
    */
   onViewChange(outages: readonly Outage[]): void {
-    const { ownership, owner, change } = this.#replica
+    const { owner, change } = this.#replica
     const { register } = owner
-    const ring = `loss of ${ownership.ring}`
+    const ring = this.#recordName
     const uncovered = outages.filter(({ view }) => view.number > this.#coveredThrough)
     const lost = uncovered.flatMap(lostIn)
     const latest = register?.read(ring)
@@ -59,6 +66,10 @@ export class LossReports {
   clear(): void {
     this.#reported = []
     this.#reportedIn = this.#coveredThrough = 0
+  }
+
+  get #recordName(): string {
+    return `loss of ${this.#replica.ownership.ring}`
   }
 
   /** The others record a loss again if the view change in which this node has reported it does not finish. */
