@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import type { MemoryDisk } from '../../../packages/hearsay/src/testing/index.ts'
 import { ALL_SESSIONS, SESSIONS, Site } from './cases-site.ts'
+import { damageUnusedCopy, reload, runFullDisks } from './full-disks.ts'
 
 describe.for(['leave', 'crash'] as const)('a sole server that has restarted on a full disk (%s)', (end) => {
   it.for([1, 2, 3])('keeps its keys through %i reloads', async (reloads) => {
@@ -55,18 +56,97 @@ it('keeps the keys of two full disks if a process that has stored nothing return
   expect([await site.read(other), other.losses]).toEqual([ALL_SESSIONS, 0])
 })
 
-describe('a damaged copy of a map', () => {
-  /** Cuts a byte off a record of the disk's only copy. Resolves with a test of whether that has been set aside. */
-  async function damage({ net }: Site, disk: MemoryDisk): Promise<() => boolean> {
-    const mount = disk.mount()
-    const folder = `/data/maps/${mount.files.listSync('/data/maps').join()}`
-    const copy = mount.files.listSync(folder).find((name) => /^\d+$/.test(name))
-    const storage = await mount.openStorage(`${folder}/${copy}`, () => {})
-    const [[key, record] = ['', new Uint8Array()]] = storage.entries('')
-    await net.settle(new Promise<void>((resolve) => storage.write([[key, record.slice(0, -1)]], resolve)))
-    await storage.close?.()
-    return () => mount.files.listSync(folder).some((name) => name.includes('.damaged-'))
+it.for(Array.from({ length: 12 }, (_, i) => i + 1))(
+  'keeps every write through random full disks (seed %i)',
+  async (seed) => {
+    const { events, problems } = await runFullDisks(seed)
+    expect(problems, events.join('\n')).toEqual([])
+  },
+)
+
+it.for([0, 30, 60, 90])('keeps its keys through reloads beside a full disk, with kills %i ms apart', async (gapMs) => {
+  for (const seed of [1, 2, 3]) {
+    const site = await Site.open('disk', 2, seed)
+    const { net } = site
+    const [a0, b0] = [site.at(0), site.at(1)]
+    const [full, healthy] = [net.disk(a0.node), net.disk(b0.node)]
+    let written = 0
+    const writeFor = async (ms: number): Promise<void> => {
+      for (let left = ms; left > 0; left -= 200) {
+        const running = site.machines.filter(({ node }) => !node.isClosed)
+        for (const { map } of running.slice(-2)) map.set(`key ${written++}`, 1).catch(() => {})
+        await net.advance(200)
+      }
+    }
+    const free = full.fill()
+    const a1 = await site.add({ disk: full })
+    await writeFor(7200)
+    a0.node.leave().catch(() => {})
+    await writeFor(600)
+    const a2 = await site.add({ disk: full })
+    await writeFor(400)
+    net.crash(a1.node)
+    await writeFor(600)
+    const b1 = await site.add({ disk: healthy })
+    await writeFor(400)
+    b0.node.leave().catch(() => {})
+    await writeFor(400)
+    const b2 = await site.add({ disk: healthy })
+    await writeFor(7400)
+    expect(a2.node.findings()).toContainEqual(expect.objectContaining({ code: 'ERR_DISK_FULL' }))
+    for (const { node } of [b1, b2, a2]) {
+      net.crash(node)
+      await net.advance(gapMs)
+    }
+    await site.restart(b2, healthy)
+    await writeFor(10_000)
+    await site.restart(a2, full)
+    await writeFor(18_000)
+    free()
+    await net.advance(60_000)
+    expect([await site.read(b2), b2.losses]).toEqual([ALL_SESSIONS, 0])
   }
+})
+
+describe('a damaged copy of a map', () => {
+  it('costs no key if it is a spare one, and a reload on a full disk is killed', async () => {
+    const site = await Site.open('disk', 1)
+    const { net } = site
+    const server = await reload(site, site.at(0))
+    const disk = net.disk(server.node)
+    const isSetAside = await damageUnusedCopy(site, disk)
+    const free = disk.fill()
+    net.crash(server.node)
+    await site.restart(server, disk)
+    const next = await site.add({ disk })
+    await net.advance(8000)
+    for (const { node } of [server, next]) net.crash(node)
+    free()
+    await site.restart(server, disk)
+    await net.advance(30_000)
+    expect([isSetAside(), await site.read(server), server.losses]).toEqual([true, ALL_SESSIONS, 0])
+  })
+
+  it('costs no key while the other machine has yet to open its current copy', async () => {
+    const site = await Site.open('disk', 2)
+    const { net } = site
+    const [damaged, other] = [site.at(0), await reload(site, site.at(1))]
+    const disks = [net.disk(damaged.node), net.disk(other.node)] as const
+    const mount = disks[1].mount()
+    const folder = `/data/maps/${mount.files.listSync('/data/maps').join()}`
+    const copies = mount.files.listSync(folder).map((name) => `${folder}/${name}`)
+    const areLocked = await Promise.all(copies.map((path) => mount.isLocked(path)))
+    for (const { node } of [damaged, other]) net.crash(node)
+    const isSetAside = await damageUnusedCopy(site, disks[0])
+    // A process that is about to exit still has the current copy open.
+    const current = await mount.openStorage(copies[areLocked.indexOf(true)] as string, () => {})
+    await site.restart(damaged, disks[0])
+    await site.restart(other, disks[1])
+    await net.advance(20_000)
+    await current.close?.()
+    await net.advance(30_000)
+    expect([isSetAside(), await site.read(damaged), damaged.losses]).toEqual([true, ALL_SESSIONS, 0])
+  })
 
   it.for([false, true])(
     'does not make an outdated machine current (after an earlier start: %s)',
@@ -80,7 +160,7 @@ describe('a damaged copy of a map', () => {
       await net.settle(Promise.all(SESSIONS.map((key) => site.at(0).map.delete(key))))
       for (const { node } of current) net.crash(node)
       for (const machine of current) {
-        const isSetAside = await damage(site, disks.get(machine) as MemoryDisk)
+        const isSetAside = await damageUnusedCopy(site, disks.get(machine) as MemoryDisk)
         if (!isRepeated) continue
         await site.restart(machine, disks.get(machine))
         await net.until(isSetAside, 60_000)
@@ -100,7 +180,7 @@ describe('a damaged copy of a map', () => {
     const server = site.at(0)
     const disk = net.disk(server.node)
     net.crash(server.node)
-    await damage(site, disk)
+    await damageUnusedCopy(site, disk)
     await site.restart(server, disk)
     await net.settle(Promise.all(SESSIONS.map((key) => server.map.set(key, 'signed in'))))
     expect(server.losses).toBe(1)

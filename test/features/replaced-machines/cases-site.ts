@@ -42,7 +42,7 @@ const SIGNED_IN = 'signed in'
 
 /** Machines in virtual time that join one DNS name. The test plays the platform: it starts them, and decides what DNS says. */
 export class Site {
-  readonly net: VirtualNetwork = virtualNetwork({ seed: 1 })
+  readonly net: VirtualNetwork
   readonly machines: Machine[] = []
   /** The machines that DNS lists. A new machine is listed from its start. */
   readonly listed: Set<Machine> = new Set()
@@ -50,13 +50,14 @@ export class Site {
   lookUp: (asker: Machine) => readonly Machine[] = () => [...this.listed]
   readonly #storage: Storage
 
-  private constructor(storage: Storage) {
+  private constructor(storage: Storage, seed: number) {
+    this.net = virtualNetwork({ seed })
     this.#storage = storage
   }
 
   /** Starts some machines, the oldest first, and stores the sessions. @param layout - Their number, or the zone of each. */
-  static async open(storage: Storage, layout: number | readonly string[]): Promise<Site> {
-    const site = new Site(storage)
+  static async open(storage: Storage, layout: number | readonly string[], seed = 1): Promise<Site> {
+    const site = new Site(storage, seed)
     const { net, machines } = site
     const zones = typeof layout === 'number' ? Array.from({ length: layout }, () => undefined) : layout
     for (const zone of zones) {

@@ -109,8 +109,7 @@ class Member implements ShardOwnership, RingPeer {
     // Each member has its own host, so it finds no other copies to adopt.
     if (disk !== undefined)
       this.replication.attach(disk.read(), {
-        isDamaged: false,
-        onSettled() {},
+        hasDamagedCopy: false,
         group: () => '',
         search: (_, onDone) => onDone(false),
         release() {},
@@ -317,7 +316,7 @@ export class ScriptedCluster {
   #describeRecord(record: LinkRecord): string {
     if (record.type === 'proposal') return `proposal of view ${record.number}`
     if (record.type === 'done') return `done ${record.phase}`
-    if (record.type === 'slot') return 'slot'
+    if (record.type === 'slot' || record.type === 'searched') return record.type
     const key = this.#keys.get(record.shard) as string
     if ('copy' in record) return `${record.type} ${describe(key, record.copy.get(key))}`
     if (record.type !== 'change') return `${record.type} ${key}`

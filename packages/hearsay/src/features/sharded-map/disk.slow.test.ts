@@ -703,6 +703,19 @@ describe('a disk', () => {
     expect(await servers.keys(await servers.start([0]))).toEqual(KEYS.slice(1))
   })
 
+  it('that is full lets two workers become ready, serve reads, and refuse writes at once', async () => {
+    const servers = await filled('one host', 2)
+    servers.kill([0, 1])
+    const repair = servers.disk(0).fill(-1000)
+    const member = await servers.start([0, 1])
+    const codes = new Set()
+    for (const key of KEYS.slice(0, 8)) codes.add(await servers.codeOf(member.map.delete(key)))
+    expect([await servers.keys(member), codes]).toEqual([KEYS, new Set(['ERR_FILE'])])
+    repair()
+    await servers.net.advance(30_000)
+    await servers.net.settle(member.map.delete('key-0'))
+  })
+
   it.for([false, true])(
     'that fails lets reads go on after a worker has ended (and restarted: %s)',
     async (restarts) => {

@@ -242,7 +242,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
   protected override get hasKeys(): boolean {
     const replication = this.#replication
     const needsNone = replication.failover.isActive || (this.#disk === 'full' && replication.canFailOver())
-    return (this.#mayOwnKeys || needsNone) && this.isHandedOver
+    return (this.#mayOwnKeys || needsNone) && (this.isHandedOver || replication.servesOwnDisk)
   }
 
   get #mayOwnKeys(): boolean {

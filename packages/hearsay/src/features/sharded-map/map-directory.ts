@@ -12,8 +12,8 @@ import type { Replication } from './protocol/replication.ts'
 const COPY_NAME = /^\d+$/
 /** The file of a copy on a real disk. A simulated disk has only the folder. */
 const RECORDS_FILE = 'records.mdb'
-/** An empty file that keeps {@link MapDirectory.isDamaged} through a restart. */
-const DAMAGE_FILE = 'damage'
+/** Follows the id in the name of a copy that has been set aside. */
+const DAMAGED = '.damaged-'
 /** How often a process checks that its copy still exists. */
 const CHECK_MS = 5000
 /** How many pages of records are checked in one turn of the event loop. */
@@ -34,7 +34,7 @@ export class MapDirectory implements Directory {
    * folder.
    */
   finding: Finding | undefined
-  isDamaged = false
+  hasDamagedCopy = false
   readonly group: () => string
   readonly #context: Context
   readonly #monitor: DiskMonitor
@@ -117,13 +117,6 @@ export class MapDirectory implements Directory {
     void this.#enqueue(() => step().finally(() => this.#close(copy))).catch(() => {})
   }
 
-  onSettled(): void {
-    if (!this.isDamaged) return
-    this.isDamaged = false
-    // If the file stays, the next search finds it, and the next settled view tries again.
-    void this.#enqueue(() => this.#context.host.files.remove(`${this.#folders[1]}/${DAMAGE_FILE}`)).catch(() => {})
-  }
-
   /** Resolves when all writes are on the disk, and the copies are free for other processes. Never rejects. */
   close(): Promise<unknown> {
     this.#isClosed = true
@@ -171,7 +164,7 @@ export class MapDirectory implements Directory {
 
   async #list(): Promise<number[]> {
     const names = await this.#context.host.files.list(this.#folders[1])
-    this.isDamaged ||= names.includes(DAMAGE_FILE)
+    this.hasDamagedCopy ||= names.some((name) => name.includes(DAMAGED))
     return names.filter((name) => COPY_NAME.test(name)).map(Number)
   }
 
@@ -197,12 +190,8 @@ export class MapDirectory implements Directory {
       await storage?.close?.()
       if (code === 'ERR_BUSY') return 'busy'
       if (code !== 'ERR_CORRUPT' && !(error instanceof DecodeError)) throw error
-      const target = `${path}.damaged-${Math.floor(host.wallClock())}`
-      this.isDamaged = true
-      await host.files
-        .open(`${this.#folders[1]}/${DAMAGE_FILE}`, 'w')
-        .then((file) => file.close())
-        .catch(() => {}) // the disk may be full
+      const target = `${path}${DAMAGED}${Math.floor(host.wallClock())}`
+      this.hasDamagedCopy = true
       await host.files.rename(path, target).catch(() => {}) // another process may have been faster
       this.#warn(`it goes on without a damaged copy, which is now ${target}`, error)
       return undefined

@@ -213,6 +213,8 @@ export class MapService {
     const isLazyBatch = operations.every(isLazy)
     const recorded = sequence > 0 ? shards.local.resultOf(id, slot, sequence) : undefined
     if (recorded === 'superseded') return { status: STATUSES.superseded, body: NOTHING }
+    // In a read-only view, nothing confirms that the holders have stored the first attempt.
+    if (recorded !== undefined && !shard.isCommitted && !shard.hasPending) return RETRY
     const isBacklogged = isLazyBatch && shards.pending.writes > this.#replacements.capacity
     if (isBacklogged && shards.failedDiskOf(shard) === undefined) return RETRY
     const body =

@@ -59,10 +59,8 @@ export interface StoredCopy {
 
 /** The copies of a map in this node's data directory. */
 export interface Directory {
-  /** Whether a copy has been set aside as damaged since a view last settled here. It may have had the latest history. */
-  readonly isDamaged: boolean
-  /** Call it when a settled view has been stored. */
-  onSettled(): void
+  /** Whether the directory has a copy that has been set aside as damaged. */
+  readonly hasDamagedCopy: boolean
   /** See `Replica.group`. */
   group(): string
   /**
@@ -124,6 +122,8 @@ export class Disk {
   #waiting: (() => unknown)[] = []
   #writing: { readonly shards: Set<number>; readonly waiting: (() => unknown)[] } | undefined
   #isUrgent = false
+  /** Whether this member's id would survive a crash. It never becomes false again. */
+  #hasStoredId = false
 
   constructor(own: StoredCopy, directory: Directory, table: ShardTable, owner: DiskOwner) {
     this.directory = directory
@@ -137,6 +137,11 @@ export class Disk {
   /** The ids of the copies that this member has open, and of the members that have written them. */
   get ids(): number[] {
     return [...this.#ids, ...this.#adopted.flatMap(({ ids }) => ids)]
+  }
+
+  /** Whether this member may be an owner in a view that takes writes: its id is stored, and its disk works. */
+  get isWritable(): boolean {
+    return this.#hasStoredId && !this.hasFailed
   }
 
   get isWriting(): boolean {
@@ -162,11 +167,6 @@ export class Disk {
     this.#schedule(false)
   }
 
-  /** Counts some ended members among the writers of this member's copy. */
-  standInFor(ids: Iterable<number>): void {
-    this.#ids = [...this.#ids, ...ids]
-  }
-
   adopt(copy: StoredCopy): void {
     this.#adopted.push(copy)
     this.#unread.set(copy, '')
@@ -180,7 +180,6 @@ export class Disk {
     invariant(this.#unread.size === 0, 'a copy is emptied only after it has been loaded')
     this.#ids = this.#ids.filter((id, i) => i === 0 || history.has(id))
     for (const copy of this.#adopted.splice(0)) this.directory.release(copy)
-    this.directory.onSettled()
   }
 
   /**
@@ -256,7 +255,10 @@ export class Disk {
       into.double(this.#owner.time() - 1000 * this.#owner.wallClock())
       history.write(into)
     })
-    this.afterStored(() => (isStored = true))
+    this.afterStored(() => {
+      isStored = true
+      this.#hasStoredId = true
+    })
     yield* until(() => isStored || (mayFail && this.hasFailed))
     return isStored
   }

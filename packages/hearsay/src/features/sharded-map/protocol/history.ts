@@ -202,13 +202,6 @@ export class History {
     return this.#views.some(({ view }) => isLast(view) && view.members.some(({ id }) => current.has(id)))
   }
 
-  /** Returns the owners that have a disk, and are in no view that has settled. */
-  unsettledOwners(): ViewMember[] {
-    const ownersIn = ({ view }: PastView): readonly ViewMember[] => view.placement.candidates
-    const settled = idsOf(this.#views.filter(({ view }) => view.number <= this.#settled).flatMap(ownersIn))
-    return this.#views.flatMap(ownersIn).filter(({ id, hasDisk }) => hasDisk && !settled.has(id))
-  }
-
   /** Returns the missing owners that have a disk. Each may know a later view than any present member. */
   missingOwners(present: ReadonlySet<number>): ViewMember[] {
     const isMissing = ({ id, hasDisk }: ViewMember): boolean => hasDisk && !present.has(id) && !this.exited.has(id)

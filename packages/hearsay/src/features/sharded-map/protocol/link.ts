@@ -20,6 +20,8 @@ export interface Participant extends Proposal {
   readonly offers: Map<number, Offer>
   /** The last phase that the member has finished. */
   done: Phase
+  /** See `ViewChange.hasSearched`. */
+  hasSearched: boolean
 }
 
 /**

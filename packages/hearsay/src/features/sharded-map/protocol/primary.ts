@@ -47,6 +47,8 @@ interface Takeover {
   readonly view: View
   readonly participants: readonly Participant[]
   readonly outages: Outages
+  /** See `ViewChange.failedOwners`. */
+  readonly isReadOnly: boolean
   /**
    * Each assignment of shards to owners since the takeover. This node keeps serving a shard only if it is the owner in
    * all of these assignments.
@@ -79,6 +81,8 @@ export class Primary {
    * earlier may have had another owner since then.
    */
   #resignedIn = 0
+  /** The number of the last read-only view. A copy with no later mark may have writes that wait for one. */
+  #readOnlyIn = -1
 
   constructor(table: ShardTable, owner: PrimaryOwner) {
     this.#table = table
@@ -87,6 +91,11 @@ export class Primary {
 
   get view(): View | undefined {
     return this.#takeover?.view
+  }
+
+  /** Whether the view of the last takeover is read-only. */
+  get isReadOnly(): boolean {
+    return this.#takeover?.isReadOnly === true
   }
 
   availabilityOf(id: number): Availability {
@@ -100,8 +109,10 @@ export class Primary {
   }
 
   /** Starts to write under a view whose members have all offered their copies. */
-  takeOver(view: View, participants: readonly Participant[], outages: Outages): void {
-    this.#takeover = { view, participants, outages, tenure: [view.placement], restoring: new Set(), fetchingBytes: 0 }
+  takeOver(view: View, participants: readonly Participant[], outages: Outages, isReadOnly: boolean): void {
+    const tenure = [view.placement]
+    this.#takeover = { view, participants, outages, isReadOnly, tenure, restoring: new Set(), fetchingBytes: 0 }
+    if (isReadOnly) this.#readOnlyIn = view.number
     for (const { id } of [...this.busy]) this.prepare(id)
     this.#owner.onProgress()
   }
@@ -151,7 +162,8 @@ export class Primary {
     const { id, latest: base, backups } = shard
     invariant(change.version >= base.version, 'the version of a shard never decreases')
     const { disk } = this
-    let awaited = backups.length + 1
+    // A write of a read-only view commits only with the mark of a later view.
+    let awaited = this.isReadOnly ? Number.POSITIVE_INFINITY : backups.length + 1
     const onStored = (): unknown => --awaited === 0 && this.#commit(shard, write)
     let { bytes } = shard
     for (const [key, entry] of change.entries) bytes += sizeOf(key, entry) - sizeOf(key, shard.get(key))
@@ -280,7 +292,7 @@ export class Primary {
   checkInvariants(): void {
     for (const shard of this.#table) {
       invariant(this.busy.has(shard) === (shard.pending !== undefined), 'the busy shards are those with pending writes')
-      if (this.availabilityOf(shard.id) !== 'serving') continue
+      if (this.availabilityOf(shard.id) !== 'serving' || this.isReadOnly) continue
       const { view, participants } = this.#takeover as Takeover
       const isCovered = linksOf(view, participants, shard.id).every((link) => shard.backups.includes(link))
       invariant(isCovered, 'a write goes to every holder in its view')
@@ -319,7 +331,11 @@ export class Primary {
    * mark keeps an unfinished write of an earlier owner from replacing those copies.
    * @param equal - The members that already have this node's copy and pending writes.
    */
-  #restore(shard: Shard, { view, participants, restoring }: Takeover, equal: readonly Link[]): void {
+  #restore(shard: Shard, { view, participants, restoring, isReadOnly }: Takeover, equal: readonly Link[]): void {
+    if (isReadOnly) {
+      shard.backups = equal // a read-only view moves no copies
+      return
+    }
     const { id, copy, backups: before } = shard
     const holders = linksOf(view, participants, id)
     const backups = participants
@@ -327,7 +343,8 @@ export class Primary {
       .map(({ link }) => link)
     const missing = backups.filter((link) => !equal.includes(link))
     const onCommit: OnCommit = (isCommitted) => isCommitted && restoring.delete(shard)
-    const isStuck = shard.hasPending && before.some((link) => this.isExcused(link))
+    const awaitsFailedDisk = shard.hasPending && before.some((link) => this.isExcused(link))
+    const isStuck = awaitsFailedDisk || copy.view <= this.#readOnlyIn
     if (equal === before && missing.length === 0 && backups.length === before.length && !isStuck)
       return shard.afterPending(onCommit)
     for (const link of missing) {

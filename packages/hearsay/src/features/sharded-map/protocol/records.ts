@@ -30,7 +30,10 @@ export type Phase = (typeof PHASES)[number]
 export interface Proposal extends Ballot {
   readonly replica: Replica
   readonly history: History
-  /** The ids of the stored copies that the member has open, and of the members that have written those copies. */
+  /**
+   * The ids of the stored copies that the member has open, and of the members that have written those copies. The member's
+   * own id is among them only if its disk is writable.
+   */
   readonly storedIds: readonly number[]
 }
 
@@ -55,6 +58,8 @@ export type LinkRecord =
   | ({ readonly type: 'proposal' } & Proposal)
   /** The sender has done its part of a phase. */
   | { readonly type: 'done'; readonly phase: Phase }
+  /** The sender's data directory lacks the history of the last recorded view. */
+  | { readonly type: 'searched' }
   /** The sender has a copy of a shard that the receiver owns. */
   | { readonly type: 'offer'; readonly shard: number; readonly offer: Offer }
   | ({ readonly type: 'slot' } & SlotState)
@@ -79,6 +84,7 @@ const TYPES = [
   'change',
   'used',
   'evict',
+  'searched',
 ] as const
 /** The limit on the offset at which a record starts in a batch. It bounds the number of records per batch. */
 const MAX_OFFSET = TUNING.batchBytes
@@ -125,6 +131,7 @@ export function readRecords(bytes: Uint8Array, clock: Clock): LinkRecord[] {
 export function readRecord(from: ByteReader, clock: Clock): LinkRecord {
   const type = TYPES[from.integer('a type of record', 0, TYPES.length - 1)] as LinkRecord['type']
   if (type === 'done') return { type, phase: PHASES[from.integer('a phase', 0, PHASES.length - 1)] as Phase }
+  if (type === 'searched') return { type }
   if (type === 'proposal') {
     const number = from.integer('a view number', 1)
     const digest = from.integer('a digest')

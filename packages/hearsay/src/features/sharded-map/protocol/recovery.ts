@@ -132,7 +132,6 @@ export class Recovery {
     for (let isDone = !isColdStart && !mayBeOutdated && away.length === 0; !isDone; ) {
       const since = (this.#waitingSince ??= env.now())
       const isBusy = yield* this.search(known)
-      if (!isBusy && this.#standInForUnstored(present)) yield 0 // that has abandoned this view change
       // Keep waiting for as long as a process that is not a member has a copy open on this host, if that copy may have
       // the newest data.
       isDone = env.now() >= since + waitMs() && !(isBusy && isInDoubt && (isColdStart || mayBeOutdated))
@@ -153,13 +152,9 @@ export class Recovery {
     // applies if the history is empty, because the members then cannot know whether such a disk exists.
     const mayReturn = away.some((one) => one.view.hasDisks && !history.hasCollected(one.view))
     if (mayBeOutdated || mayReturn || (view.hasDisks && history.latest === 0)) tombstones.keep(TOMBSTONE_MS)
-    // If a member has returned under the same name but without its stored copy, that copy is lost. Only its own machine
-    // can tell whether it has ever had one.
-    const unsettled = new Set(this.#replica.self.cluster === 0 ? [] : history.unsettledOwners().map(({ id }) => id))
-    const mayBeUnstored = ({ id, machine }: ViewMember): boolean =>
-      unsettled.has(id) && withDisks.some((one) => one.machine === machine)
+    // If a member has returned under the same name but without its stored copy, that copy is lost.
     for (const member of away.flatMap(awaitedIn))
-      if (member.hasDisk && hasReturned(member) && !mayBeUnstored(member)) history.exited.add(member.id)
+      if (member.hasDisk && hasReturned(member)) history.exited.add(member.id)
     return away.length === 0 ? outages : history.outagesIn(present, owner.register !== undefined)
   }
 
@@ -210,23 +205,8 @@ export class Recovery {
   /** After a search has found nothing, the missing copies of this machine are gone, for example because they were damaged. */
   #onSearched(change: Readonly<ViewChange>): void {
     const { self } = this.#replica
-    if (change !== this.#replica.change || self.cluster === 0 || this.#standInForUnstored(change.present)) return
+    if (change !== this.#replica.change || self.cluster === 0) return
     for (const { id, machine, hasDisk } of this.awaited) if (hasDisk && machine === self.machine) this.onExited(id)
-  }
-
-  /**
-   * An owner of this machine whose id is on none of its copies has never stored anything, as on a full disk, and so has
-   * acknowledged no write. Call it after a search that has seen every copy. Returns whether it has started a view change.
-   */
-  #standInForUnstored(present: ReadonlySet<number>): boolean {
-    const { disk, history, self, viewChanger } = this.#replica
-    if (disk === undefined || disk.directory.isDamaged || self.cluster === 0) return false
-    const own = history.unsettledOwners().filter(({ machine }) => machine === self.machine)
-    const unstored = new Set(own.map(({ id }) => id)).difference(present).difference(new Set(disk.ids))
-    if (unstored.size === 0) return false
-    disk.standInFor(unstored)
-    viewChanger.restart()
-    return true
   }
 
   /** Gives up on members that have been silent for too long. Starts a view change, which tells the other members. */

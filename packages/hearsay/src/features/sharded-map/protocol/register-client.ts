@@ -1,5 +1,6 @@
 import { candidate } from '../../../core/placement.ts'
 import type { Ballot, ViewRecord, ViewRegister } from '../../../core/ports.ts'
+import type { Participant } from './link.ts'
 import type { Recovery } from './recovery.ts'
 import type { ReplicaContext } from './replica-context.ts'
 import { View, type ViewMember } from './view.ts'
@@ -15,37 +16,37 @@ type RegisterUser = Pick<ReplicaContext, 'ownership' | 'history' | 'viewChanger'
 type Recorded = ViewRecord['members'][number]
 
 /**
- * Reads the last recorded view from a majority of the voters. Returns its record if the view change may continue.
+ * Reads the last recorded view from a majority of the voters. Returns whether the view change may continue.
  *
- * Every member of that view had the whole history. If one of them is present, or its disk, this node has received the
- * history from it. If none is present, no holder is present either, and all shards are unavailable. If all of its
- * machines are present without the history, none has stored anything in that view, unless its copy was damaged.
+ * Every owner in that view has stored the whole history. If one of them is present, or its disk, this node has received
+ * the history from it. If none is present, no holder is present either, and all shards are unavailable. If all of its
+ * machines are present without the history, and none has a damaged copy, an operator has restored older directories.
  */
 export function* readRegister(
   replica: RegisterUser,
   change: ViewChange,
   view: View,
   register: ViewRegister,
-): Work<ViewRecord | undefined> {
-  const { history, recovery, self } = replica
+): Work<boolean> {
+  const { history, recovery, self, disk } = replica
   for (;;) {
     const record = yield* exchange(replica, change, register, [])
-    if (record === undefined) return undefined
+    if (record === undefined) return false
     const { accepted, members } = record
     if (history.latest < register.lostBelow && (history.latest > 0 || members.length > 0)) {
       const others = members.filter(({ machine }) => !view.members.some((member) => member.machine === machine))
       const names = others.length > 0 ? others : [{ name: 'the vanished members', machine: 0 }]
       return reportLoss(replica, { number: register.lostBelow, digest: 0 }, names.map(standInFor))
     }
-    if (history.includes(accepted)) return record
-    const isBusy = members.length > 0 && (yield* recovery.search(new Set(change.present)))
-    const isDamaged = replica.disk?.directory.isDamaged === true
+    if (history.includes(accepted) || members.length === 0) return true
+    const isBusy = yield* search(replica, change)
+    const isDamaged = disk?.directory.hasDamagedCopy === true
     const hasOwnCopies = !isBusy && !isDamaged
     const isPresent = ({ machine, hasDisk }: Recorded): boolean =>
       hasDisk && view.members.some((member) => member.machine === machine) && (hasOwnCopies || machine !== self.machine)
     const absent = members.filter((member) => !isPresent(member))
     change.isBlocked = absent.length > 0
-    if (!change.isBlocked) return record
+    if (!change.isBlocked) return true
     const isGone = ({ machine, hasDisk, hasExited }: Recorded): boolean =>
       hasExited ||
       (machine === self.machine && isDamaged && !isBusy) ||
@@ -53,27 +54,41 @@ export function* readRegister(
       register.isGivenUp(machine, accepted.number) ||
       recovery.hasClosed({ instance: machine, hasDisk })
     recovery.setAwaited(absent.filter((member) => !isGone(member)).map(standInFor))
-    if (recovery.awaited.length === 0 && absent.some(({ machine }) => register.isTakenOver(machine, accepted.number))) {
+    if (recovery.awaited.length > 0) {
+      yield* recovery.waitTicks(RETRY_TICKS)
+      continue
+    }
+    if (absent.some(({ machine }) => register.isTakenOver(machine, accepted.number))) {
       // An operator has chosen the survivors' older copies over none.
       change.isBlocked = false
       recovery.losses.onTakeover(accepted.number, absent)
-      return record
+      return true
     }
-    if (recovery.awaited.length === 0) return reportLoss(replica, accepted, absent.map(standInFor))
-    yield* recovery.waitTicks(RETRY_TICKS)
+    const maySearch = ({ replica: { machine, hasDisk }, hasSearched, done }: Participant): boolean =>
+      hasDisk && !hasSearched && done === 'proposing' && members.some((member) => member.machine === machine)
+    yield* until(() => !change.participants.some(maySearch))
+    return reportLoss(replica, accepted, absent.map(standInFor))
   }
 }
 
 /**
- * Records a view with a majority of the voters. Returns whether the view change may continue.
- * @param earlier - The machines of the previous record, if this node could not store the history that leads back to them.
+ * Looks for the recorded view's history in the data directory. A copy that is found abandons the view change. Returns
+ * whether a process outside the view has a copy open.
  */
+function* search({ recovery }: RegisterUser, change: ViewChange): Work<boolean> {
+  const isBusy = yield* recovery.search(new Set(change.present))
+  if (isBusy || change.hasSearched) return isBusy
+  change.hasSearched = true
+  for (const { link } of change.participants) link.send({ type: 'searched' })
+  return false
+}
+
+/** Records a view with a majority of the voters. Returns whether the view change may continue. */
 export function* recordView(
   replica: RegisterUser,
   change: ViewChange,
   view: View,
   register: ViewRegister,
-  earlier: readonly Recorded[],
 ): Work<boolean> {
   const owners = view.placement.candidates.map(({ name, machine, instance, hasDisk }) => ({
     name,
@@ -81,7 +96,7 @@ export function* recordView(
     hasDisk,
     hasExited: false,
   }))
-  return (yield* exchange(replica, change, register, [...owners, ...earlier])) !== undefined
+  return (yield* exchange(replica, change, register, owners)) !== undefined
 }
 
 /**
@@ -106,11 +121,7 @@ function* exchange(
 }
 
 /** Adds a view whose members are all gone. In the next view change, every member drops its older copies, and reports that. */
-function reportLoss(
-  { history, viewChanger, self }: RegisterUser,
-  ballot: Ballot,
-  gone: readonly ViewMember[],
-): undefined {
+function reportLoss({ history, viewChanger, self }: RegisterUser, ballot: Ballot, gone: readonly ViewMember[]): false {
   for (const { id } of gone) history.exited.add(id)
   history.add(
     new View(
@@ -119,6 +130,7 @@ function reportLoss(
     ),
   )
   viewChanger.restart()
+  return false
 }
 
 function standInFor({

@@ -62,6 +62,8 @@ export interface ReplicaContext {
   readonly isAlone: boolean
   readonly isClosed: boolean
   readonly hasDiskFailed: boolean
+  /** Returns whether a member on another host than `sick` keeps keys, and has a disk that works. */
+  canFailOver(sick: Replica): boolean
   /** Discards this node's copy of a shard. */
   drop(shard: Shard): void
   /** Asks for a flush, which continues the view change. */

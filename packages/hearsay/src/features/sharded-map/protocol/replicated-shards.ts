@@ -10,7 +10,15 @@ import type { View, ViewMember } from './view.ts'
 export interface LocalShard
   extends Pick<
     Shard,
-    'id' | 'bytes' | 'get' | 'keys' | 'acknowledgedEntries' | 'hasPending' | 'afterPending' | 'lastWrite'
+    | 'id'
+    | 'bytes'
+    | 'get'
+    | 'keys'
+    | 'acknowledgedEntries'
+    | 'hasPending'
+    | 'isCommitted'
+    | 'afterPending'
+    | 'lastWrite'
   > {
   readonly copy: Readonly<
     Pick<

@@ -216,9 +216,16 @@ export class Replication implements ReplicatedShards, ReplicaContext {
     return this.change.phase === 'settled' || (!this.status.isHolder && this.ownership.self.weight === 0)
   }
 
+  /** Whether this node serves a read-only view whose members are all on this host, and so lacks no handover. */
+  get servesOwnDisk(): boolean {
+    const { isReadOnly, isRestored, participants } = this.change
+    return isReadOnly && isRestored && participants.every(({ replica }) => isSameHost(replica, this.self))
+  }
+
   /** Whether this node has served before, and is now in a view change that can finish without a further member. */
   get isMovingKeys(): boolean {
-    const canFinish = this.ownership.placement.candidates.length > 0 && !this.isWaitingForDisks && !this.hasDiskFailed
+    const needsDisk = this.isWaitingForDisks || this.hasDiskFailed || this.change.isReadOnly
+    const canFinish = this.ownership.placement.candidates.length > 0 && !needsDisk
     return this.status.settled !== undefined && this.change.phase !== 'settled' && canFinish
   }
 
@@ -266,7 +273,6 @@ export class Replication implements ReplicatedShards, ReplicaContext {
     return this.change.isBlocked ? 'unavailable' : this.primary.availabilityOf(id)
   }
 
-  /** Returns whether a member on another host than `sick` keeps keys, and has a disk that works. */
   canFailOver(sick: Replica = this.self): boolean {
     const { self, members } = this.ownership
     if (self.weight > 0 && !this.hasDiskFailed && this.#storesElsewhere(this.self, sick)) return true
@@ -282,9 +288,10 @@ export class Replication implements ReplicatedShards, ReplicaContext {
 
   failedDiskOf({ backups }: Shard): string | undefined {
     if (this.hasDiskFailed && !this.canFailOver()) return this.ownership.self.name
-    return backups.find(
-      (link) => link.hasDiskFailed && !this.primary.isExcused(link) && !this.canFailOver(link.participant?.replica),
-    )?.name
+    const isStuck = (link: Link): boolean =>
+      link.hasDiskFailed && !this.primary.isExcused(link) && !this.canFailOver(link.participant?.replica)
+    const needed = this.primary.isReadOnly ? [...this.links.values()] : backups
+    return needed.find(isStuck)?.name
   }
 
   hasRunWithout(member: string): boolean {
@@ -665,12 +672,13 @@ export class Replication implements ReplicatedShards, ReplicaContext {
   #onRecord(link: Link, record: LinkRecord, isLazy: boolean): boolean {
     const { participant } = link
     if (record.type === 'proposal') {
-      link.participant = { ...record, link, offers: new Map(), done: 'proposing' }
+      link.participant = { ...record, link, offers: new Map(), done: 'proposing', hasSearched: false }
       this.viewChanger.followProposals()
     } else if (record.type === 'used') this.#markUsed(record)
     else if (record.type === 'evict') this.eviction.onRequest(link, record)
     else if (participant === undefined) return false
     else if (record.type === 'done') participant.done = record.phase
+    else if (record.type === 'searched') participant.hasSearched = true
     else if (record.type === 'offer') participant.offers.set(record.shard, record.offer)
     else if (record.type === 'slot') this.local.learnSlot(record)
     else if (record.type === 'fetch') link.wanted.add(record.shard)

@@ -62,10 +62,12 @@ export class ViewChanger {
   }
 
   onTick(): void {
-    const { owner, ownership } = this.#replica
+    const { owner, ownership, disk, self } = this.#replica
     const promised = owner.register?.read(ownership.ring)?.promised.number ?? 0
     this.#maxNumber = Math.max(this.change.number, promised) + MAX_NUMBER_STEP
     this.followProposals()
+    const hasRecovered = disk?.isWritable === true && this.change.failedOwners.some(({ id }) => id === self.id)
+    if (hasRecovered) this.restart()
   }
 
   /** Starts a view change whose number is higher than that of a stored view, however high that is. */
@@ -105,7 +107,7 @@ export class ViewChanger {
     const view = yield* this.#propose(change)
     let outages = (change.outages = history.outagesIn(change.present, owner.register !== undefined))
     const isOwner = ownership.self.weight > 0
-    const register = isOwner ? owner.register : undefined
+    const { register } = owner
     if (view.placement.candidates.length === 0) {
       status.onResigned()
       yield* until(() => owner.hasQuorum()) // a minority's history may be outdated
@@ -117,25 +119,24 @@ export class ViewChanger {
     this.isOrdered = view.cluster !== 0 && (history.latest === 0 || history.cluster === view.cluster)
     outages = change.outages = yield* recovery.awaitDisks(change, view, outages)
     // Without a quorum, all members record a view before any uses it. With one, a history must first be known to be complete.
-    if (owner.register === undefined) yield* this.#record(change, view)
-    const last = register && (yield* readRegister(this.#replica, change, view, register))
-    if (register !== undefined && last === undefined) return
+    const mayHaveKeys = isOwner || disk !== undefined
+    if (register === undefined) yield* this.#record(change, view)
+    else if (mayHaveKeys && !(yield* readRegister(this.#replica, change, view, register))) return
     yield* change.finishPhase()
 
-    const isStored = owner.register === undefined || (yield* this.#record(change, view))
-    history.add(view)
-    disk?.enter(view)
+    if (register !== undefined) yield* this.#record(change, view)
+    if (!change.isReadOnly) {
+      history.add(view)
+      disk?.enter(view)
+    }
     status.onCollecting(view, isOwner)
     local.view = view.number
     yield* this.#offerCopies(change, view, outages)
     yield* change.finishPhase()
 
-    const earlier = isStored ? [] : (last?.members ?? [])
-    if (register !== undefined && !(yield* recordView(this.#replica, change, view, register, earlier))) return
-    const names = change.participants.map(({ link }) => link.name)
-    this.#inEveryView ??= new Set(names)
-    for (const name of names) if (!this.#merges.has(name)) this.#merges.set(name, 'collected')
-    primary.takeOver(view, change.participants, outages)
+    if (change.isReadOnly) return yield* this.#serveReads(change, view, outages)
+    if (isOwner && register !== undefined && !(yield* recordView(this.#replica, change, view, register))) return
+    this.#takeOver(change, view, outages)
     const awaited = yield* recovery.report(outages)
     yield* primary.restoreAll(history.cost)
     change.isRestored = true
@@ -155,27 +156,53 @@ export class ViewChanger {
 
     if (isRecorded) disk.release(history)
     status.onSettled(change, view, isOwner)
-    for (const name of names) this.#merges.set(name, 'settled')
+    for (const { link } of change.participants) this.#merges.set(link.name, 'settled')
     this.spareBytes = 0
     this.#hooks.onSettled()
     this.#replica.emit('progress')
   }
 
-  /** Loads the stored copies, and stores the history with the new view. Returns whether the disk has taken it. */
-  *#record({ present }: ViewChange, view: View): Work<boolean> {
-    const { history, disk, local, self } = this.#replica
+  #takeOver({ participants, isReadOnly }: ViewChange, view: View, outages: Outages): void {
+    const names = participants.map(({ link }) => link.name)
+    this.#inEveryView ??= new Set(names)
+    for (const name of names) if (!this.#merges.has(name)) this.#merges.set(name, 'collected')
+    this.#replica.primary.takeOver(view, participants, outages, isReadOnly)
+  }
+
+  /**
+   * Ends the change to a read-only view. If other hosts can take the keys of the failed owners, the next view follows within
+   * a second, so the owners keep serving under the previous one.
+   */
+  *#serveReads(change: ViewChange, view: View, outages: Outages): Work {
+    yield* until(() => change.failedOwners.some((member) => !this.#replica.canFailOver(member)))
+    this.#takeOver(change, view, outages)
+    yield* this.#replica.recovery.report(outages)
+    change.isRestored = true
+    this.#replica.emit('progress')
+  }
+
+  /**
+   * Loads the stored copies, and stores the history with the new view. An owner whose disk fails at that abandons the view
+   * change, so every owner of a recorded view has stored it.
+   */
+  *#record({ present, isReadOnly }: ViewChange, view: View): Work {
+    const { history, disk, local, self, ownership } = this.#replica
     const storedIds = disk?.ids ?? []
     for (const shard of this.isOrdered ? local : []) {
       if (history.hasReplaced(shard, self.id, storedIds)) this.#replica.drop(shard)
       yield 1
     }
     yield* this.#hooks.load()
+    if (isReadOnly) return
     if (view.hasDisks) history.add(view)
-    if (disk === undefined) return true
+    if (disk === undefined) return
     const isElsewhere = view.placement.candidates.every(({ machine }) => machine !== self.machine)
     disk.park(this.isOrdered && isElsewhere && !this.#replica.failover.isActive && !disk.hasFailed)
     disk.storesMarks ||= this.isOrdered && history.hasInterruptedView(view, present)
-    return yield* disk.record(history)
+    const isStored = yield* disk.record(history)
+    if (isStored || ownership.self.weight === 0) return
+    this.restart()
+    yield 0 // that has abandoned this view change
   }
 
   /**
@@ -186,10 +213,9 @@ export class ViewChanger {
     const { ownership, owner, history, disk } = this.#replica
     const { number, digest } = change
     const links = [...this.#replica.links.values()]
-    // Store this member's id before announcing it. Otherwise, after a crash, the other members could wait forever for
-    // an id that no disk has.
     yield* this.#refuseStrangers()
-    if (disk !== undefined && disk.view === undefined) yield* disk.record(history)
+    // No history may name an owner whose id is on no disk. After a crash, its shards would count as lost.
+    if (disk !== undefined && !disk.isWritable) yield* disk.record(history)
     // A cold start must wait for the members that are about to enter, and each of them would abandon this proposal.
     const isFutile = (): boolean =>
       ownership.hasWaitingPeer &&
@@ -197,7 +223,7 @@ export class ViewChanger {
       links.every(({ participant }) => participant?.digest !== digest)
     yield* until(() => ownership.isConfirmed && !isFutile())
     const { self } = this.#replica
-    const storedIds = disk?.ids ?? []
+    const storedIds = disk?.ids.filter((id) => id !== self.id || disk.isWritable) ?? []
     for (const link of links) link.send({ type: 'proposal', number, digest, replica: self, history, storedIds })
     const sent = links.map(({ sequence }) => sequence)
     const agrees = ({ participant, acknowledged }: Link, i: number): boolean =>
@@ -215,7 +241,10 @@ export class ViewChanger {
       yield* this.#refuseStrangers()
       yield participant.history.cost
     }
-    return new View(change, [{ ...ownership.self, ...self, instance: owner.instance }, ...others])
+    const view = new View(change, [{ ...ownership.self, ...self, instance: owner.instance }, ...others])
+    const stored = new Set([storedIds, ...change.participants.map((participant) => participant.storedIds)].flat())
+    change.failedOwners = view.placement.candidates.filter(({ id, hasDisk }) => hasDisk && !stored.has(id))
+    return view
   }
 
   /** Stops for good if a stored copy belongs to another cluster, before anything can be written to it. */
