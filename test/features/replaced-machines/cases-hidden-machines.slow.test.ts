@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { createProbes } from '../../../packages/hearsay/src/index.ts'
 import { shardedMap } from '../../../packages/hearsay/src/plugins.ts'
 import { type MemoryDisk, virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
 import { ALL_SESSIONS, type Machine, type Role, SESSIONS, Site } from './cases-site.ts'
@@ -9,6 +10,51 @@ async function timeToReady({ net }: Site, { map }: Machine): Promise<number> {
   await net.settle(map.ready({ timeoutMs: 120_000 }), 130_000)
   return net.now - startedAt
 }
+
+const livenessOf = ({ node }: Machine): number => createProbes(node).live().status
+
+async function restartInPlace(site: Site, machine: Machine): Promise<void> {
+  const disk = site.net.disk(machine.node)
+  site.net.crash(machine.node)
+  await site.restart(machine, disk)
+}
+
+describe('a pod with a new volume that starts before the others', () => {
+  /** Returns the site when the others have run for half a minute. */
+  async function startFirst(aloneMs: number): Promise<[Site, Machine]> {
+    const site = await Site.open('disk', 3)
+    const { net, machines } = site
+    const disks = machines.map(({ node }) => net.disk(node))
+    for (const { node } of machines) net.cutPower(node)
+    const early = site.at(0)
+    site.lookUp = (asker) => [asker]
+    await site.restart(early)
+    await net.settle(early.map.set('early', 1))
+    await net.advance(aloneMs)
+    site.lookUp = () => machines
+    for (const index of [1, 2]) await site.restart(site.at(index), disks[index])
+    await net.advance(30_000)
+    expect(early.node.findings()).toMatchObject([{ code: 'ERR_FOREIGN_CLUSTER' }])
+    return [site, early]
+  }
+
+  it('asks for a restart, and then joins and keeps its former files', async () => {
+    const [site, early] = await startFirst(120_000)
+    expect(site.machines.map(livenessOf)).toEqual([503, 200, 200])
+    await restartInPlace(site, early)
+    await timeToReady(site, early)
+    expect([livenessOf(early), await site.read(early)]).toEqual([200, ALL_SESSIONS])
+    expect(site.net.disk(early.node).list()).toContainEqual(expect.stringMatching(/copied-\d+\/machine/))
+  })
+
+  it('leaves the decision to an operator if it has served for over an hour', async () => {
+    const [site, early] = await startFirst(3_700_000)
+    expect(livenessOf(early)).toBe(200)
+    await restartInPlace(site, early)
+    await site.net.advance(30_000)
+    expect(site.net.disk(early.node).list()).not.toContainEqual(expect.stringContaining('copied-'))
+  })
+})
 
 describe('a new container whose only seed does not answer, and is then dropped from DNS', () => {
   async function startBeside(fault: 'pause' | 'cutPower', role: Role = 'member'): Promise<Site> {
@@ -60,6 +106,19 @@ describe('a new container whose only seed does not answer, and is then dropped f
     await site.net.advance(10_000)
     site.net.crash(site.at(0).node)
     expect(await timeToReady(site, second)).toBeLessThan(20_000)
+  })
+
+  it('keeps waiting through a few seconds of packet loss', async () => {
+    const site = await startBeside('pause')
+    await site.net.advance(10_000)
+    const heal = site.net.partition([site.at(0).node], [site.at(1).node])
+    await site.net.advance(8000)
+    heal()
+    await site.net.advance(20_000)
+    expect(site.at(1).node.quorum.status().voters).toEqual([])
+    site.net.resume(site.at(0).node)
+    await timeToReady(site, site.at(1))
+    expect(await site.read(site.at(1))).toEqual(ALL_SESSIONS)
   })
 
   it('founds a cluster once the seed has hung for a minute', async () => {
@@ -162,6 +221,25 @@ describe('the directory of a sole server at a new address', () => {
     const worker = await site.add({ disk: site.net.disk(copy.node) })
     await site.net.advance(30_000)
     expect((await site.read(worker)).found).toBe(0)
+  })
+
+  it('asks for a restart after it has met its original, and then joins', async () => {
+    const [site, original, copy] = await meetLate()
+    expect([original, copy].map(livenessOf)).toEqual([200, 503])
+    await restartInPlace(site, copy)
+    await timeToReady(site, copy)
+    expect([livenessOf(copy), await site.read(copy)]).toEqual([200, { found: 0, errors: 0 }])
+  })
+
+  it('joins once its full disk has room', async () => {
+    const [site, image] = await takeImage()
+    const free = image.fill()
+    const copy = await site.add({ disk: image })
+    await site.net.advance(20_000)
+    expect(copy.node.findings()).toContainEqual(expect.objectContaining({ code: 'ERR_DISK_FULL' }))
+    free()
+    await site.net.advance(60_000)
+    expect([copy.node.findings(), await site.read(copy)]).toEqual([[], { found: 0, errors: 0 }])
   })
 
   it('does not serve again after it has met its original', async () => {

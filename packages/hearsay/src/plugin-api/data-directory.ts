@@ -226,13 +226,16 @@ class ProcessRegistry implements StartGate {
     try {
       if (turn === undefined || readMachine(this.#context, this.#dataDir)?.id !== id) return undefined
       const target = `${this.#dataDir}/copied-${Math.floor(host.wallClock())}`
+      const next = `${this.#dataDir}/.machine.next`
+      await this.#createIdentity(next) // first, so that a full disk leaves everything in place
       await files.createFolder(target)
       const names = await files.list(this.#dataDir)
       for (const name of IDENTIFIED.filter((one) => names.includes(one))) {
         await files.rename(`${this.#dataDir}/${name}`, `${target}/${name}`)
         await files.syncFolderOf(`${this.#dataDir}/${name}`)
       }
-      await this.#createIdentity()
+      await files.rename(next, `${this.#dataDir}/machine`)
+      await files.syncFolderOf(next)
       return target
     } finally {
       await turn?.close()
@@ -302,10 +305,10 @@ class ProcessRegistry implements StartGate {
     return turn
   }
 
-  #createIdentity(): Promise<void> {
+  #createIdentity(path = `${this.#dataDir}/machine`): Promise<void> {
     const { host } = this.#context
     const machine = { id: randomUint48(() => host.random()), createdAt: Math.max(0, Math.floor(host.wallClock())) }
-    return writeSecretJson({ files: host.files, port: this.slot }, `${this.#dataDir}/machine`, machine)
+    return writeSecretJson({ files: host.files, port: this.slot }, path, machine)
   }
 
   async #register(): Promise<boolean> {

@@ -1,6 +1,7 @@
 import { errorMessage } from 'hearsay-common'
 import type { Context } from '../../plugin-api/context.ts'
 import { type DataDirectory, dataDirectory } from '../../plugin-api/data-directory.ts'
+import { type DiskMonitor, diskMonitor } from '../../plugin-api/disk-monitor.ts'
 import { awaitsCluster } from '../../plugin-api/durable-folder.ts'
 import { MAY_BE_COPY, OLDER_PROCESS, type Problem } from './describe.ts'
 import { awaitOriginal, formerAddressOf } from './moved-voter.ts'
@@ -31,6 +32,8 @@ export interface AttachmentOwner {
   /** Starts the protocol for {@link Attachment.machine}. */
   attach(files: VoteFiles | undefined, stored: readonly LedgerState[]): void
   isCutOff(): boolean
+  /** See `FalseStart.missedBy()`. */
+  missedMember(): string | undefined
   onChange(): void
 }
 
@@ -42,6 +45,7 @@ export class Attachment {
   problem: Problem | undefined
   readonly #context: Context
   readonly #data: DataDirectory
+  readonly #monitor: DiskMonitor
   readonly #layer: QuorumLayer
   readonly #owner: AttachmentOwner
   readonly #opening = Promise.withResolvers<void>()
@@ -60,6 +64,7 @@ export class Attachment {
     const { host, node, membership } = context
     this.#context = context
     this.#data = context.use(dataDirectory)
+    this.#monitor = context.use(diskMonitor())
     this.#layer = layer
     this.#owner = owner
     this.machine = {
@@ -80,6 +85,11 @@ export class Attachment {
   /** See `Status.group`. Before a process has registered, the others cannot copy its group. */
   get group(): string {
     return this.#data.isRegistered() ? this.#data.group() : ''
+  }
+
+  /** Whether the directory has stored that it is a copy, after this process had opened its maps. */
+  get isKnownCopy(): boolean {
+    return this.state === 'open' && this.#usage?.stored.copyOf !== undefined
   }
 
   /** See `Status.usedSeconds`. A fresh copy has the count of its original, and loses that tie if only it has moved. */
@@ -115,7 +125,10 @@ export class Attachment {
     // An idle process asks no member for its status, and its maps need no quorum. It opens them when they ask.
     const isIdle = layer.phase === 'idle'
     const hasWaited = layer.knowsAllPeers || host.now() >= this.#checksUntil
-    if (original !== undefined) return void (hasWaited && this.#guard(() => this.#replaceIdentity(original)))
+    const missed = this.#owner.missedMember()
+    const falseStart = missed && `this node founded a cluster before it found that of ${missed}`
+    const reason = original === undefined ? falseStart : describeCopy(original)
+    if (reason !== undefined) return void (hasWaited && this.#guard(() => this.#replaceIdentity(reason)))
     if (isIdle ? !this.#isWanted : !hasWaited) return
     this.state = 'open'
     this.#usage?.start()
@@ -150,7 +163,7 @@ export class Attachment {
       await this.#awaitOlderProcesses(this.#files)
       this.#usage = new Usage(context, settings.dataDir, identity.id, () => this.#owner.isCutOff())
       const { address, copyOf } = this.#usage.stored
-      if (copyOf !== undefined) return this.#replaceIdentity(copyOf)
+      if (copyOf !== undefined) return this.#replaceIdentity(describeCopy(copyOf))
       stored = await this.#files.load(identity.id)
       if (settings.join.length > 0) await this.#awaitOriginal(stored, address)
     }
@@ -186,17 +199,21 @@ export class Attachment {
     this.#owner.onChange()
   }
 
-  /** Back to `reading`, with a new identity. @param original - The name of the member whose directory was copied. */
-  async #replaceIdentity(original: string): Promise<void> {
+  /** Back to `reading`, with a new identity. It waits while the disk is full. */
+  async #replaceIdentity(reason: string): Promise<void> {
     const context = this.#context
     this.state = 'reading'
     this.#checksUntil = undefined
     context.run(() => this.#layer.detach())
     await this.#files?.close()
-    const folder = await this.#data.replaceIdentity(this.machine.id)
-    const problem = `the data directory is a copy of that of ${original}, so this node joins as a new machine`
-    if (folder !== undefined)
-      context.warn({ code: 'ERR_FOREIGN_CLUSTER', message: `${problem}; the copied files are now in ${folder}` })
+    const { promise, resolve } = Promise.withResolvers<string | undefined>()
+    const path = `${context.host.files.resolve(context.settings.dataDir ?? '')}/machine`
+    await this.#monitor.attempt('the data directory', path, () =>
+      this.#data.replaceIdentity(this.machine.id).then(resolve),
+    )
+    const folder = await promise
+    const message = `${reason}, so this node joins as a new machine; its former files are now in ${folder}`
+    if (folder !== undefined) context.warn({ code: 'ERR_FOREIGN_CLUSTER', message })
     await this.#read()
   }
 
@@ -212,4 +229,8 @@ export class Attachment {
       this.#owner.onChange()
     }
   }
+}
+
+function describeCopy(original: string): string {
+  return `the data directory is a copy of that of ${original}`
 }

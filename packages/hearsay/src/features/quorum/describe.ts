@@ -141,6 +141,15 @@ export function describeRival(name: string, isCopy: boolean): Problem {
   }
 }
 
+/** Explains why a node that has founded a second cluster by mistake stands back. */
+export function describeFalseStart(name: string): Problem {
+  return {
+    code: 'ERR_FOREIGN_CLUSTER',
+    message: `this node serves no keys, because it founded a cluster before it found that of ${escapeForTerminal(name)}`,
+    advice: 'restart it, and it sets its files aside and joins as a new machine',
+  }
+}
+
 /** Explains why a process does not read its directory's votes yet. */
 export const OLDER_PROCESS: Problem = {
   code: 'ERR_NO_QUORUM',

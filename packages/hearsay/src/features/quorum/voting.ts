@@ -11,6 +11,7 @@ import type { Context } from '../../plugin-api/context.ts'
 import type { Quorum, QuorumState, QuorumVoter } from './api.ts'
 import { Attachment } from './attachment.ts'
 import {
+  describeFalseStart,
   describeFork,
   describeLockedOut,
   describeMissing,
@@ -22,6 +23,7 @@ import {
   describeVoters,
   type Problem,
 } from './describe.ts'
+import { FalseStart } from './false-start.ts'
 import { LeaseGaps } from './lease-gaps.ts'
 import { Listing } from './listing.ts'
 import { explainRosters } from './notices.ts'
@@ -49,6 +51,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
   readonly #layer: QuorumLayer
   readonly #attachment: Attachment
   readonly #listing: Listing
+  readonly #falseStart: FalseStart
   readonly #unheard: Unheard
   readonly #outage: Outage
   readonly #waiters: Waiters
@@ -79,10 +82,10 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     this.#context = context
     this.#waiters = new Waiters(host)
     this.#outage = new Outage(context, () => this.#onOutage())
-    this.#listing = new Listing(
-      context,
-      () => this.#layer.attendance.longestListedSilenceMs >= GIVE_UP_MS.disk - 2 * OUTAGE_MS,
-    )
+    this.#listing = new Listing(context, () => {
+      const mayGiveUpDisk = this.#layer.attendance.longestListedSilenceMs >= GIVE_UP_MS.disk - 2 * OUTAGE_MS
+      return mayGiveUpDisk || this.#falseStart.suspect !== undefined
+    })
     this.#mounted = context.mount(
       QUORUM_PROTOCOL,
       (env, peers) =>
@@ -109,6 +112,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     )
     this.#layer = this.#mounted.layer
     this.gaps = new LeaseGaps(this.#layer)
+    this.#falseStart = new FalseStart(this.#layer, this.#listing, () => host.wallClock())
     this.#attachment = new Attachment(context, this.#layer, {
       attach: (files, stored) => {
         this.#hadQuorum = false
@@ -117,6 +121,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
         this.#update()
       },
       isCutOff: () => this.isCutOff,
+      missedMember: () => this.#missedMember,
       onChange: () => this.#update(),
     })
     this.#machine = { ...this.#attachment.machine, isWitness: false }
@@ -185,6 +190,11 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     return this.#layer.phase === 'active' && !this.hasDisk && this.#layer.grounds.hasCurrentCopies
   }
 
+  /** Whether this node stands back, and the next process of its directory would join as a new machine. */
+  get needsRestart(): boolean {
+    return this.isCutOff && (this.#attachment.isKnownCopy || this.#missedMember !== undefined)
+  }
+
   /** The names of the live members that want to keep keys, but cannot take any from this node. */
   get unableToServe(): string[] {
     const { peers } = this.#layer
@@ -216,6 +226,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     const { nameConflict } = this.#context.membership.seeding
     if (this.#attachment.problem !== undefined) return this.#attachment.problem
     if (nameConflict !== undefined) return describeLockedOut(nameConflict)
+    if (this.#missedMember !== undefined) return describeFalseStart(this.#missedMember)
     if (rival !== undefined) return describeRival(rival.status.machine.name, !peers.isForeign(rival.status))
     const { voters } = this.status()
     if (incompatible.length > 0) return describeOtherVersions(incompatible)
@@ -351,6 +362,10 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     if (this.#context.node.isClosed) return
     this.retire(isBusy)
     await wait(() => this.#layer.isHeard, DEPARTURE.goodbyeMs)
+  }
+
+  get #missedMember(): string | undefined {
+    return this.#falseStart.missedBy(this.#machine)
   }
 
   get #mayFound(): boolean {
@@ -490,6 +505,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     if (this.#witness !== 'no' && this.#role < ROLES.witness) this.#update()
     ledger.markExited(({ machine, hasDisk }) => !hasDisk && ledger.holders.hasExited(machine))
     this.#watchQuorum()
+    if (this.#falseStart.suspect !== undefined) this.#listing.poll()
     this.#explainRoster(this.#role === ROLES.member ? this.#machine : undefined)
     if (this.#hasJoined) this.#attachment.check()
     this.#notify()

@@ -706,8 +706,8 @@ describe('a disk', () => {
   it('that is full lets two workers become ready, serve reads, and refuse writes at once', async () => {
     const servers = await filled('one host', 2)
     servers.kill([0, 1])
-    const repair = servers.disk(0).fill(-1000)
-    const member = await servers.start([0, 1])
+    const repair = servers.disk(0).fill()
+    const member = await servers.start([0, 1], { join: ['n0'] })
     const codes = new Set()
     for (const key of KEYS.slice(0, 8)) codes.add(await servers.codeOf(member.map.delete(key)))
     expect([await servers.keys(member), codes]).toEqual([KEYS, new Set(['ERR_FILE'])])

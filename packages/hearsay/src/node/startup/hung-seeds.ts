@@ -6,25 +6,47 @@ import type { NodeHost } from '../../host/host.ts'
 const MAX_UNLISTED_MS = 2 * OUTAGE_MS
 /** How long a machine gets to accept a connection, in milliseconds. */
 const ACCEPT_TIMEOUT_MS = 1500
+/** How long a process counts as listening after its last accepted connection, unless one is refused. In milliseconds. */
+const MAX_SILENCE_MS = 15_000
 
-/** Resolves with whether a process listens at an address. Its kernel accepts connections even while the process hangs. */
-export function isListening(host: NodeHost, peer: PeerId): Promise<boolean> {
+/** Tries to connect to an address. The kernel accepts connections even while the process that listens there hangs. */
+export function knock(host: NodeHost, peer: PeerId): Promise<'accepted' | 'refused' | 'silent'> {
   return new Promise((resolve) => {
-    const end = (isAccepted: boolean): void => {
-      resolve(isAccepted)
+    const end = (outcome: 'accepted' | 'refused' | 'silent'): void => {
+      resolve(outcome)
       cancel()
       socket.destroy()
     }
-    const cancel = host.schedule(ACCEPT_TIMEOUT_MS, () => end(false))
+    const cancel = host.schedule(ACCEPT_TIMEOUT_MS, () => end('silent'))
     const socket = host.network.connect(peer, {
-      onAccepted: () => end(true),
-      onConnect: () => end(true),
+      onAccepted: () => end('accepted'),
+      onConnect: () => end('accepted'),
       onData() {},
       onDrain() {},
       onEnd() {},
-      onClose: () => end(false),
+      onClose: (error) => end(error?.refused === true ? 'refused' : 'silent'),
     })
   })
+}
+
+/** Finds out whether processes listen at some addresses, although the network may lose a few packets. */
+export class OpenPorts {
+  readonly #host: NodeHost
+  /** When each address that counts as listening has last accepted a connection, by the host's `now()`. */
+  readonly #acceptedAt = new Map<PeerId, number>()
+
+  constructor(host: NodeHost) {
+    this.#host = host
+  }
+
+  async isListening(peer: PeerId): Promise<boolean> {
+    const outcome = await knock(this.#host, peer)
+    const now = this.#host.now()
+    if (outcome === 'accepted') this.#acceptedAt.set(peer, now)
+    if (outcome === 'refused') this.#acceptedAt.delete(peer)
+    for (const [known, at] of this.#acceptedAt) if (now - at > MAX_SILENCE_MS) this.#acceptedAt.delete(known)
+    return this.#acceptedAt.has(peer)
+  }
 }
 
 /**

@@ -16,7 +16,7 @@ import { instanceIn } from '../metadata.ts'
 import type { Mounted } from '../plugin.ts'
 import { DEFAULT_PORT, type NodeSettings } from '../settings.ts'
 import type { ClusterId } from './cluster-id.ts'
-import { HungSeeds, isListening } from './hung-seeds.ts'
+import { HungSeeds, OpenPorts } from './hung-seeds.ts'
 import { graceOf, type Outcome, type StartupEnv } from './protocol/env.ts'
 import { MAX_ADDRESSES } from './protocol/seed-watcher.ts'
 import { mayHideCluster, Startup } from './protocol/startup.ts'
@@ -79,6 +79,7 @@ export class Seeds implements Seeding {
   /** The lookups in progress. Overlapping rounds share them. */
   readonly #lookups = new Map<string, Promise<unknown>>()
   /** One for each entry of the option `join`. */
+  readonly #ports: OpenPorts
   readonly #hung: readonly HungSeeds[]
   readonly #listeners = {
     lookup: [] as ((lookup: SeedLookup) => void)[],
@@ -99,6 +100,7 @@ export class Seeds implements Seeding {
     this.#host = host
     this.#isUdpBlocked = !host.network.hasDatagrams
     this.sources = settings.join.map((seed) => host.seedSource(seed, DEFAULT_PORT) ?? fixedSeed(seed))
+    this.#ports = new OpenPorts(host)
     this.#hung = settings.join.map(() => new HungSeeds(host, (address) => this.hangs(address)))
     this.ready = new Promise((resolve) => (this.#resolve.ready = resolve))
     this.tried = new Promise((resolve) => (this.#resolve.tried = resolve))
@@ -202,7 +204,7 @@ export class Seeds implements Seeding {
     const peer = this.#peerAt(address)
     const status = this.#startup?.seeds.outcomes.find((outcome) => outcome.address === address)?.status ?? 'pending'
     const isUnanswered = (status === 'silent' || status === 'pending') && !this.#context.swim.layer.isAliveAt(peer)
-    return peer !== undefined && isUnanswered && !this.#isStopped && (await isListening(this.#host, peer))
+    return peer !== undefined && isUnanswered && !this.#isStopped && (await this.#ports.isListening(peer))
   }
 
   lookUp(): void {

@@ -22,7 +22,10 @@ export interface ProbeOptions {
 export interface Probes {
   /** Middleware for `node:http` and Express. It answers `/livez` and `/readyz`, and calls `next` for other paths. */
   (request: IncomingMessage, response: ServerResponse, next: () => void): void
-  /** The liveness probe. Fails if the node has closed without leaving, in which case the process needs a restart. */
+  /**
+   * The liveness probe. It fails if the process needs a restart: the node has closed without leaving, or can join its
+   * cluster only as a new machine.
+   */
   readonly live: () => Response
   /**
    * The readiness probe. It fails until the node and the `waitFor` handles are ready, and fails again once a shutdown
@@ -77,6 +80,11 @@ export function createProbes(node: ManagedNode, options: ProbeOptions = {}): Pro
   for (const handle of pending.keys()) awaitReady(handle)
 
   const whyDead = (): string | undefined => (node.isClosed && !lifecycle.isStopping ? 'the node has closed' : undefined)
+  const whyDisplaced = (): string | undefined => {
+    const { quorum } = node as { readonly quorum?: Voting }
+    return quorum?.needsRestart === true && !lifecycle.isStopping ? 'the node must join as a new machine' : undefined
+  }
+  const whyRestart = (): string | undefined => whyDead() ?? whyDisplaced()
   const whyLockedOut = (): string | undefined =>
     node.findings().some(({ code }) => code === 'ERR_LOCKED_OUT') ? "the cluster refuses the node's key" : undefined
   const whyStarting = (): string | undefined => {
@@ -105,11 +113,11 @@ export function createProbes(node: ManagedNode, options: ProbeOptions = {}): Pro
   const middleware = (request: IncomingMessage, response: ServerResponse, next: () => void): void => {
     const probe = /^\/(live|ready)z(?:\?|$)/.exec(request.url ?? '')?.[1]
     if (probe === undefined) return next()
-    const { status, headers, text } = answer(probe === 'live' ? whyDead() : whyUnready())
+    const { status, headers, text } = answer(probe === 'live' ? whyRestart() : whyUnready())
     response.writeHead(status, headers).end(text)
   }
   return Object.assign(middleware, {
-    live: () => toResponse(answer(whyDead())),
+    live: () => toResponse(answer(whyRestart())),
     ready: () => toResponse(answer(whyUnready())),
   })
 }

@@ -10,7 +10,7 @@ import { statuses } from '../../../../../test/support/statuses.ts'
 import { waitUntil } from '../../../../../test/support/wait-until.ts'
 import type { HearsayNode } from '../../assembly/plan-node.ts'
 import type { PeerId } from '../../core/env.ts'
-import { isListening } from '../../node/startup/hung-seeds.ts'
+import { knock } from '../../node/startup/hung-seeds.ts'
 import { createNode } from '../create-node.ts'
 import type { NodeOptions } from '../options.ts'
 import { SocketHost } from '../socket-host.ts'
@@ -107,9 +107,9 @@ describe('mutual TLS', () => {
     const server = createServer((socket) => socket.on('error', () => {}).resume()).listen(0, bind.host)
     await once(server, 'listening')
     const [peer] = await host.network.resolve(bind.host, (server.address() as AddressInfo).port)
-    expect(await isListening(host, peer as PeerId)).toBe(true)
+    expect(await knock(host, peer as PeerId)).toBe('accepted')
     await server[Symbol.asyncDispose]()
-    expect(await isListening(host, peer as PeerId)).toBe(false)
+    expect(await knock(host, peer as PeerId)).toBe('refused')
   })
 
   // regression: idle-connections

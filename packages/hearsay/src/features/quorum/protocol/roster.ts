@@ -9,6 +9,11 @@ export const STORAGES = { memory: 0, container: 1, disk: 2 } as const
 /** A cluster's id has one bit for a founder without a disk, 32 for the second of its founding, and 20 random ones. */
 export const CLUSTER_ID = { diskless: 0x10_0000_0000_0000, second: 0x10_0000 } as const
 
+/** Returns when a roster's cluster was founded, by its founder's wall clock. */
+export function foundedAtOf({ id }: Roster): number {
+  return 1000 * Math.floor((id % CLUSTER_ID.diskless) / CLUSTER_ID.second)
+}
+
 /** A data directory, or else one process. It has at most one vote. */
 export interface Machine {
   readonly id: number
