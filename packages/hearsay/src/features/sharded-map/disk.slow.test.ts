@@ -730,6 +730,20 @@ describe('a disk', () => {
     },
   )
 
+  it.for([0, 1])('keeps the keys of a copy that an exiting process still has open (copy %i)', async (held) => {
+    const servers = new Servers('one host', 1, { backups: 0 })
+    await servers.write(await servers.start([0, 1]))
+    servers.kill([0, 1])
+    const mount = servers.disk(0).mount()
+    const folder = `/data/maps/${(await mount.files.list('/data/maps')).join()}`
+    const storage = await mount.openStorage(`${folder}/${(await mount.files.list(folder))[held]}`, () => {})
+    for (const index of [0, 1]) await servers.launch(index)
+    await servers.net.advance(20_000)
+    await storage.close?.()
+    await servers.net.advance(20_000)
+    expect([await servers.keys(servers.at(0)), servers.losses]).toEqual([KEYS, 0])
+  })
+
   it('with a damaged copy has that set aside, and the backups replace it', async () => {
     const servers = await filled(2)
     servers.kill([0, 1])

@@ -152,9 +152,12 @@ export class Recovery {
     // applies if the history is empty, because the members then cannot know whether such a disk exists.
     const mayReturn = away.some((one) => one.view.hasDisks && !history.hasCollected(one.view))
     if (mayBeOutdated || mayReturn || (view.hasDisks && history.latest === 0)) tombstones.keep(TOMBSTONE_MS)
-    // If a member has returned under the same name but without its stored copy, that copy is lost.
+    // If a member has returned under the same name but without its stored copy, that copy is lost. A machine that is
+    // present decides that by its own search, because an exiting process may still have the copy open.
+    const isPresent = ({ machine }: ViewMember): boolean =>
+      machine !== 0 && withDisks.some((one) => one.machine === machine)
     for (const member of away.flatMap(awaitedIn))
-      if (member.hasDisk && hasReturned(member)) history.exited.add(member.id)
+      if (member.hasDisk && hasReturned(member) && !isPresent(member)) history.exited.add(member.id)
     return away.length === 0 ? outages : history.outagesIn(present, owner.register !== undefined)
   }
 
