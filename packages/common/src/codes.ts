@@ -162,7 +162,8 @@ export interface Codes {
   ERR_FORBIDDEN: 'http'
   /**
    * A peer, a durable folder or a data directory belongs to another datacenter or cluster. Or a data directory is a copy
-   * of a live member's: a new node then sets the copied files aside, and one that has already served stays apart.
+   * of a live member's, or has founded a second cluster by mistake. A node that starts on it sets its files aside, and one
+   * that has already served fails `/livez`.
    * Remedy: Correct the datacenter or the seeds of the node that is wrong, and remove failed members whose address it
    * has taken. For data, the message has the commands that discard or adopt it.
    */

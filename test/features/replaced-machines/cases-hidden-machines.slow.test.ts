@@ -47,6 +47,47 @@ describe('a pod with a new volume that starts before the others', () => {
     expect(site.net.disk(early.node).list()).toContainEqual(expect.stringMatching(/copied-\d+\/machine/))
   })
 
+  it('joins at its next start although DNS does not list it yet', async () => {
+    const [site, early] = await startFirst(120_000)
+    site.lookUp = () => site.machines.slice(1)
+    await restartInPlace(site, early)
+    await timeToReady(site, early)
+    expect(await site.read(early)).toEqual(ALL_SESSIONS)
+  })
+
+  it('does not rejoin the cluster of a worker that has yet to restart', async () => {
+    const site = await Site.open('disk', 3)
+    const { net } = site
+    const established = [...site.machines]
+    site.lookUp = (asker) => (established.includes(asker) ? established : site.machines.slice(3))
+    const first = await site.add()
+    await timeToReady(site, first)
+    await timeToReady(site, await site.add({ disk: net.disk(first.node) }))
+    site.lookUp = () => site.machines
+    await net.until(() => livenessOf(first) === 503, 120_000)
+    net.addLatency(
+      20,
+      established.map(({ node }) => node),
+    )
+    await restartInPlace(site, first)
+    await timeToReady(site, first)
+    expect(await site.read(first)).toEqual(ALL_SESSIONS)
+  })
+
+  it.for([1, 3])('is not confused with a young cluster that meets one of %i leftover volumes', async (count) => {
+    const site = await Site.open('disk', count)
+    const { net } = site
+    const leftover = net.disk(site.at(0).node)
+    for (const { node } of site.machines) net.cutPower(node)
+    site.listed.clear()
+    const young = [await site.add(), await site.add(), await site.add()]
+    for (const machine of young) await timeToReady(site, machine)
+    await site.add({ disk: leftover })
+    await net.advance(60_000)
+    expect(young[0]?.node.findings()).toMatchObject([{ code: 'ERR_FOREIGN_CLUSTER' }])
+    expect(young.map(livenessOf)).toEqual([200, 200, 200])
+  })
+
   it('leaves the decision to an operator if it has served for over an hour', async () => {
     const [site, early] = await startFirst(3_700_000)
     expect(livenessOf(early)).toBe(200)
@@ -119,6 +160,19 @@ describe('a new container whose only seed does not answer, and is then dropped f
     site.net.resume(site.at(0).node)
     await timeToReady(site, site.at(1))
     expect(await site.read(site.at(1))).toEqual(ALL_SESSIONS)
+  })
+
+  it('keeps waiting if packets are lost just as DNS drops the seed', async () => {
+    const site = await Site.open('container', 1)
+    site.net.pause(site.at(0).node)
+    await site.add()
+    await site.net.advance(20_000)
+    const heal = site.net.partition([site.at(0).node], [site.at(1).node])
+    site.listed.delete(site.at(0))
+    await site.net.advance(8000)
+    heal()
+    await site.net.advance(20_000)
+    expect(site.at(1).node.quorum.status().voters).toEqual([])
   })
 
   it('founds a cluster once the seed has hung for a minute', async () => {

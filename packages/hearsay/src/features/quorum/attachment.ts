@@ -32,7 +32,7 @@ export interface AttachmentOwner {
   /** Starts the protocol for {@link Attachment.machine}. */
   attach(files: VoteFiles | undefined, stored: readonly LedgerState[]): void
   isCutOff(): boolean
-  /** See `FalseStart.missedBy()`. */
+  /** See `findMissedMember()`. */
   missedMember(): string | undefined
   onChange(): void
 }

@@ -35,8 +35,10 @@ export function describeVoters(
 export function describeMissing(layer: QuorumLayer, voters: readonly QuorumVoter[], own: Machine): Problem {
   const missing = voters.filter(({ isLive }) => !isLive)
   const unreached = missing.length > 0 ? missing : voters.filter(({ name }) => name !== own.name)
+  const liveNames = new Set([own.name, ...layer.peers.heard.map(({ status }) => status.machine.name)])
+  const isReplaced = (name: string): boolean => missing.length > 0 && liveNames.has(name)
   const names = listNames(
-    unreached.map(({ name, host }) => `${name === own.name ? 'the former data directory of ' : ''}${name} (${host})`),
+    unreached.map(({ name, host }) => `${isReplaced(name) ? 'the former data directory of ' : ''}${name} (${host})`),
   )
   if (names === '')
     return { code: 'ERR_NO_QUORUM', message: 'this node cannot store its vote', advice: 'repair its disk' }
@@ -56,7 +58,7 @@ export function describeMissing(layer: QuorumLayer, voters: readonly QuorumVoter
 }
 
 /** Says what the node waits for, if replacements can take the missing voters' place. */
-function describeRegrowth({ ledger, attendance, regrowth }: QuorumLayer): string[] {
+function describeRegrowth({ ledger, attendance, regrowth, grounds }: QuorumLayer): string[] {
   const { present } = attendance
   const missing = ledger.voters.filter(({ id }) => !present.has(id))
   const disks = missing.filter((voter) => !isDiskless(voter))
@@ -69,7 +71,8 @@ function describeRegrowth({ ledger, attendance, regrowth }: QuorumLayer): string
       ? [`${plural(lackingMachines, 'new machine')} ${lackingMachines === 1 ? 'has' : 'have'} joined`]
       : []),
   ]
-  return [`it goes on by itself once ${conditions.join(' and ')}`]
+  const price = grounds.hasCurrentCopies ? '' : ', but may then give up all keys, which an earlier takeover would keep'
+  return [`it goes on by itself once ${conditions.join(' and ')}${price}`]
 }
 
 /** Returns whether a cluster has a witness, whether or not that votes or runs now. */

@@ -1,5 +1,5 @@
-import type { Listing } from './listing.ts'
 import { isDiskless } from './protocol/machine-records.ts'
+import { ROLES } from './protocol/messages.ts'
 import type { QuorumLayer } from './protocol/quorum-layer.ts'
 import { foundedAtOf, type Machine } from './protocol/roster.ts'
 
@@ -7,33 +7,23 @@ import { foundedAtOf, type Machine } from './protocol/roster.ts'
 const MAX_AGE_MS = 3_600_000
 
 /**
- * Recognizes a false start: a machine with a new disk has founded a cluster, because the machines of the existing one were
- * not listed yet. It joins that one like a copy of a directory, which keeps its files. See README.md.
+ * Recognizes a false start: a machine with a new disk has founded a cluster before it could find the existing one. That is
+ * assumed only if the other cluster serves and is larger, because a leftover volume has an older cluster too.
+ * @returns The name of a member of the cluster that the machine should have joined.
  */
-export class FalseStart {
-  readonly #layer: QuorumLayer
-  readonly #listing: Listing
-  readonly #wallClock: () => number
-
-  constructor(layer: QuorumLayer, listing: Listing, wallClock: () => number) {
-    this.#layer = layer
-    this.#listing = listing
-    this.#wallClock = wallClock
-  }
-
-  /** A live machine of another cluster that prevails over this young one. Only DNS can show that it is the same service. */
-  get suspect(): Machine | undefined {
-    const { rival, peers, ledger } = this.#layer
-    if (rival === undefined || !peers.isForeign(rival.status)) return undefined
-    const isYoung = this.#wallClock() - foundedAtOf(ledger.roster) < MAX_AGE_MS
-    return isYoung && ledger.views.size > 0 ? rival.status.machine : undefined
-  }
-
-  /** Returns the name of a member of the cluster that a machine should have joined. */
-  missedBy(own: Pick<Machine, 'storage'>): string | undefined {
-    const { suspect } = this
-    return suspect !== undefined && !isDiskless(own) && this.#listing.listsBeside(suspect.host)
-      ? suspect.name
-      : undefined
-  }
+export function findMissedMember(
+  { rival, peers, ledger }: QuorumLayer,
+  own: Machine,
+  wallMs: number,
+): string | undefined {
+  if (rival === undefined || !peers.isForeign(rival.status)) return undefined
+  const hasStoredMaps = !isDiskless(own) && ledger.views.size > 0
+  const isYoung = wallMs - foundedAtOf(ledger.roster) < MAX_AGE_MS
+  const theirs = peers.heard
+    .map(({ status }) => status)
+    .filter(({ cluster, role }) => cluster === rival.status.cluster && role >= ROLES.witness)
+  const ownSize = Math.max(ledger.roster.voters.length, ledger.machines.remaining.length)
+  const isLarger = new Set(theirs.map(({ machine }) => machine.id)).size > ownSize
+  const serving = theirs.find(({ role, hasHadLease }) => role === ROLES.member && hasHadLease)
+  return hasStoredMaps && isYoung && isLarger ? serving?.machine.name : undefined
 }

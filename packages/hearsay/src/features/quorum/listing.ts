@@ -23,13 +23,11 @@ export class Listing {
   readonly #isNeeded: () => boolean
   /** By the index of the entry. */
   readonly #runs = new Map<number, Run>()
-  /** The hosts in each entry's last answer. */
-  readonly #hosts = new Map<number, ReadonlySet<string>>()
   /** Until this time, the names are looked up in any case, by the host's `now()`. */
   #pollsUntil = 0
   #isPolling = false
 
-  /** @param isNeeded - Returns whether a decision waits for the answers, as when a silent disk could soon be given up. */
+  /** @param isNeeded - Returns whether a silent disk could soon be given up. */
   constructor(context: Context, isNeeded: () => boolean) {
     this.#context = context
     this.#isNeeded = isNeeded
@@ -44,16 +42,6 @@ export class Listing {
     const isLong = ({ from, to }: Run): boolean => to - from >= OUTAGE_MS && host.elapsed() - to < LOOKUPS.validMs
     const runs = [...this.#runs.values()]
     return runs.length > 0 && runs.length === settings.join.length && runs.every(isLong)
-  }
-
-  /** Returns whether one name lists both a host and this machine. */
-  listsBeside(host: string): boolean {
-    return this.#hosts.values().some((hosts) => hosts.has(host) && hosts.has(this.#ownHost))
-  }
-
-  get #ownHost(): string {
-    const { node } = this.#context
-    return node.member(node.name)?.host ?? ''
   }
 
   /** Call it when another member has joined. A name may list that member, or this one, only after a while. */
@@ -79,8 +67,7 @@ export class Listing {
   onLookup({ seed, hosts, startedAt }: SeedLookup): void {
     const { node, settings } = this.#context
     if (seed >= settings.join.length) return
-    const own = this.#ownHost
-    this.#hosts.set(seed, hosts)
+    const own = node.member(node.name)?.host ?? ''
     const live = new Set(node.members().flatMap(({ host, status }) => (status === 'alive' ? host : [])))
     // A name for both IPv4 and IPv6 lists each machine twice.
     const listed = new Set([...hosts].filter((host) => host.includes(':') === own.includes(':')))

@@ -23,7 +23,7 @@ import {
   describeVoters,
   type Problem,
 } from './describe.ts'
-import { FalseStart } from './false-start.ts'
+import { findMissedMember } from './false-start.ts'
 import { LeaseGaps } from './lease-gaps.ts'
 import { Listing } from './listing.ts'
 import { explainRosters } from './notices.ts'
@@ -51,7 +51,6 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
   readonly #layer: QuorumLayer
   readonly #attachment: Attachment
   readonly #listing: Listing
-  readonly #falseStart: FalseStart
   readonly #unheard: Unheard
   readonly #outage: Outage
   readonly #waiters: Waiters
@@ -82,10 +81,10 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     this.#context = context
     this.#waiters = new Waiters(host)
     this.#outage = new Outage(context, () => this.#onOutage())
-    this.#listing = new Listing(context, () => {
-      const mayGiveUpDisk = this.#layer.attendance.longestListedSilenceMs >= GIVE_UP_MS.disk - 2 * OUTAGE_MS
-      return mayGiveUpDisk || this.#falseStart.suspect !== undefined
-    })
+    this.#listing = new Listing(
+      context,
+      () => this.#layer.attendance.longestListedSilenceMs >= GIVE_UP_MS.disk - 2 * OUTAGE_MS,
+    )
     this.#mounted = context.mount(
       QUORUM_PROTOCOL,
       (env, peers) =>
@@ -112,7 +111,6 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     )
     this.#layer = this.#mounted.layer
     this.gaps = new LeaseGaps(this.#layer)
-    this.#falseStart = new FalseStart(this.#layer, this.#listing, () => host.wallClock())
     this.#attachment = new Attachment(context, this.#layer, {
       attach: (files, stored) => {
         this.#hadQuorum = false
@@ -234,7 +232,11 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     const unheard = this.#unheard.list(this.#machine)
     if (unheard.length > 0 && this.#hasJoined) return describeUnheard(unheard)
     if (this.#unheard.vetoers.length > 0) return describeVetoers(this.#unheard.vetoers)
-    return { code: 'ERR_NO_QUORUM', message: 'this node has no quorum yet', advice: 'see node.findings()' }
+    return {
+      code: 'ERR_NO_QUORUM',
+      message: 'this node has no quorum yet',
+      advice: 'resolve its other findings, or wait',
+    }
   }
 
   status(): QuorumState {
@@ -365,7 +367,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
   }
 
   get #missedMember(): string | undefined {
-    return this.#falseStart.missedBy(this.#machine)
+    return findMissedMember(this.#layer, this.#machine, this.#context.host.wallClock())
   }
 
   get #mayFound(): boolean {
@@ -505,7 +507,6 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     if (this.#witness !== 'no' && this.#role < ROLES.witness) this.#update()
     ledger.markExited(({ machine, hasDisk }) => !hasDisk && ledger.holders.hasExited(machine))
     this.#watchQuorum()
-    if (this.#falseStart.suspect !== undefined) this.#listing.poll()
     this.#explainRoster(this.#role === ROLES.member ? this.#machine : undefined)
     if (this.#hasJoined) this.#attachment.check()
     this.#notify()

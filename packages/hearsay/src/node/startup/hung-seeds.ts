@@ -71,6 +71,8 @@ export class HungSeeds {
     const unlisted = [...this.#droppedAt]
       .filter(([address, droppedAt]) => !listed.includes(address) && now - droppedAt < MAX_UNLISTED_MS)
       .map(([address, droppedAt]) => [address, Math.min(droppedAt, now)] as const)
+    // Try the silent addresses while they are listed too, so that one lost packet cannot decide afterward.
+    for (const address of listed) if (this.#droppedAt.has(address)) void this.#hangs(address)
     const isHung = await Promise.all(unlisted.map(([address]) => this.#hangs(address)))
     const hung = unlisted.filter((_, i) => isHung[i])
     this.#droppedAt = new Map([...listed.map((address) => [address, Number.POSITIVE_INFINITY] as const), ...hung])

@@ -102,7 +102,9 @@ export function createProbes(node: ManagedNode, options: ProbeOptions = {}): Pro
     return isCutOff && !quorum.mustStay ? 'the node has no quorum' : undefined
   }
   const whyUnready = (): string | undefined =>
-    lifecycle.isStopping ? 'the node is shutting down' : (whyDead() ?? whyLockedOut() ?? whyStarting() ?? whyCutOff())
+    lifecycle.isStopping
+      ? 'the node is shutting down'
+      : (whyRestart() ?? whyLockedOut() ?? whyStarting() ?? whyCutOff())
   const answer = (problem: string | undefined) =>
     ({
       status: problem === undefined ? 200 : 503,

@@ -361,6 +361,8 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     if (state === undefined) return true
     const { ledger } = this
     const { id, takeover } = state.roster
+    // A disk cannot leave the first cluster that it joins.
+    if (ledger.roster.id === 0 && this.#hasDisk && this.#rivals.isOutranked(id)) return false
     const isNewBranch = id === ledger.roster.id && (takeover?.below ?? 0) > this.#self.branch
     // A peer whose status is still missing may be the one that shows this takeover to be a copy's.
     const isUnheard = ({ status, joinedAt }: Peer): boolean =>

@@ -46,6 +46,13 @@ export class Rivals {
     return isOlder || env.now() - Math.max(joinedAt, this.#strandedSince) >= GIVE_UP_MS.diskless
   }
 
+  /** Returns whether a live peer belongs to a cluster that prevails over a given one. */
+  isOutranked(cluster: number): boolean {
+    return this.#context.peers.heard.some(
+      ({ status }) => status.cluster > 0 && status.cluster < cluster && !status.isStranded,
+    )
+  }
+
   /** Updates the fields above, and the kinship of the peers. Call it when a status or the roster's takeover has changed. */
   review(): void {
     const { ledger, owner, peers } = this.#context
