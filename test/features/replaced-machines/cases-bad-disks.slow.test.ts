@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { MemoryDisk } from '../../../packages/hearsay/src/testing/index.ts'
-import { ALL_SESSIONS, SESSIONS, Site } from './cases-site.ts'
+import { ALL_SESSIONS, type Machine, SESSIONS, Site } from './cases-site.ts'
 import { damageUnusedCopy, reload, runFullDisks } from './full-disks.ts'
 
 describe.for(['leave', 'crash'] as const)('a sole server that has restarted on a full disk (%s)', (end) => {
@@ -106,6 +106,67 @@ it.for([0, 30, 60, 90])('keeps its keys through reloads beside a full disk, with
     await net.advance(60_000)
     expect([await site.read(b2), b2.losses]).toEqual([ALL_SESSIONS, 0])
   }
+})
+
+it('does not take back a waiting write that it has shown, if the two full disks are then separated', async () => {
+  let shown = 0
+  for (const seed of [1, 2, 3, 4, 5, 6]) {
+    const site = await Site.open('disk', 2, seed)
+    const { net } = site
+    const disks = site.machines.map(({ node }) => net.disk(node))
+    for (const disk of [...disks, ...disks]) await site.add({ disk })
+    await net.advance(12_000)
+    const sides = disks.map((disk) => site.machines.map(({ node }) => node).filter((node) => net.disk(node) === disk))
+    const keys = SESSIONS.slice(0, 1 + (seed % 4))
+    const read = (): Promise<unknown[]> => net.settle(Promise.all(keys.map((key) => site.at(0).map.get(key))))
+    const repairs = disks.map((disk) => disk.fill())
+    await net.settle(
+      Promise.allSettled(keys.map((key) => site.at(1).map.set(key, 'x'.repeat(500), { timeoutMs: 3000 }))),
+    )
+    await net.advance(4000)
+    const before = await read()
+    const heal = net.partition(sides[0] ?? [], sides[1] ?? [])
+    await net.advance(20_000)
+    repairs[0]?.()
+    await net.advance(10_000)
+    heal()
+    repairs[1]?.()
+    await net.advance(30_000)
+    const after = await read()
+    const wasShown = (_: unknown, i: number): boolean => before[i] !== 'signed in'
+    expect(after.filter(wasShown)).toEqual(before.filter(wasShown))
+    shown += before.filter(wasShown).length
+  }
+  expect(shown).toBeGreaterThan(0)
+})
+
+describe('a sole server whose disk has filled', () => {
+  /** Returns the site, and its process, whose last writes wait for the disk. */
+  async function fill(): Promise<[Site, Machine]> {
+    const site = await Site.open('disk', 1)
+    const { net } = site
+    const server = await reload(site, site.at(0))
+    await net.settle(server.map.set('expiring', 1, { ttlMs: 5000 }))
+    net.disk(server.node).fill()
+    const writes = ['expiring', 'waiting'].map((key) => server.map.set(key, 'x'.repeat(99), { timeoutMs: 1000 }))
+    expect(await net.settle(Promise.allSettled(writes))).not.toContainEqual({ status: 'fulfilled', value: undefined })
+    return [site, server]
+  }
+
+  it('serves reads after a reload, whose process has opened a spare copy', async () => {
+    const [site, old] = await fill()
+    const next = await reload(site, old)
+    await site.net.advance(5000)
+    expect(await site.read(next)).toEqual(ALL_SESSIONS)
+  })
+
+  it('answers at once for a key that has expired, and for a write behind those that wait', async () => {
+    const [{ net }, { map }] = await fill()
+    await net.advance(6000)
+    const limits = { timeoutMs: 100 }
+    expect(await net.settle(map.get('expiring', limits))).toBeUndefined()
+    await expect(net.settle(map.set('waiting', 1, limits))).rejects.toMatchObject({ code: 'ERR_FILE' })
+  })
 })
 
 describe('a damaged copy of a map', () => {

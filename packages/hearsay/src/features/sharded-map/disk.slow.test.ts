@@ -489,7 +489,7 @@ describe('a disk', () => {
       expect(await servers.codeOf(map.delete('key-0'))).toBe('ERR_FILE')
       expect(await servers.keys(servers.at(0))).toEqual(KEYS)
       expect(await net.settle(store.get('id'))).toMatchObject({ user: 'asha' })
-      if (fault === 'fail') expect(await servers.codeOf(store.destroy('id'))).toBe('ERR_TIMEOUT')
+      if (fault === 'fail') expect(await servers.codeOf(store.destroy('id'))).toBe('ERR_FILE')
       expect(servers.at(size - 1).node.findings()[0]).toMatchObject({
         code,
         message: expect.stringContaining('/data/maps'),

@@ -215,8 +215,13 @@ export class MapService {
     if (recorded === 'superseded') return { status: STATUSES.superseded, body: NOTHING }
     // In a read-only view, nothing confirms that the holders have stored the first attempt.
     if (recorded !== undefined && !shard.isCommitted && !shard.hasPending) return RETRY
+    const failedDisk = shards.failedDiskOf(shard)
     const isBacklogged = isLazyBatch && shards.pending.writes > this.#replacements.capacity
-    if (isBacklogged && shards.failedDiskOf(shard) === undefined) return RETRY
+    if (isBacklogged && failedDisk === undefined) return RETRY
+    // No request waits for a failed disk, except a retry, whose first attempt may be among the pending writes.
+    if (failedDisk !== undefined && sequence === 0) return { status: STATUSES.served, body: NOTHING } // it has expired
+    const wouldWait = shard.hasPending && !isLazyBatch && !batch.isRetry && recorded === undefined
+    if (failedDisk !== undefined && wouldWait) return failure(this.#diskError(failedDisk))
     const body =
       recorded ?? (sequence === 0 ? this.#removeExpired(key, shard) : this.#run(key, shard, batch, isLazyBatch))
     const reply = { status: STATUSES.served, body }
@@ -349,9 +354,12 @@ export class MapService {
    */
   assertStorable(shard: LocalShard): void {
     const failed = this.#shards.failedDiskOf(shard)
-    if (failed === undefined) return
+    if (failed !== undefined) throw this.#diskError(failed)
+  }
+
+  #diskError(failed: string): HearsayError {
     const problem = `${this.subject} cannot store a write, because the disk of ${failed} is full or broken`
-    throw new HearsayError('ERR_FILE', `${problem}: see that node's findings`)
+    return new HearsayError('ERR_FILE', `${problem}: see that node's findings`)
   }
 
   /**

@@ -292,7 +292,7 @@ export class Primary {
   checkInvariants(): void {
     for (const shard of this.#table) {
       invariant(this.busy.has(shard) === (shard.pending !== undefined), 'the busy shards are those with pending writes')
-      if (this.availabilityOf(shard.id) !== 'serving' || this.isReadOnly) continue
+      if (this.availabilityOf(shard.id) !== 'serving') continue
       const { view, participants } = this.#takeover as Takeover
       const isCovered = linksOf(view, participants, shard.id).every((link) => shard.backups.includes(link))
       invariant(isCovered, 'a write goes to every holder in its view')
@@ -332,10 +332,6 @@ export class Primary {
    * @param equal - The members that already have this node's copy and pending writes.
    */
   #restore(shard: Shard, { view, participants, restoring, isReadOnly }: Takeover, equal: readonly Link[]): void {
-    if (isReadOnly) {
-      shard.backups = equal // a read-only view moves no copies
-      return
-    }
     const { id, copy, backups: before } = shard
     const holders = linksOf(view, participants, id)
     const backups = participants
@@ -353,7 +349,7 @@ export class Primary {
         link.send({ type: 'change', shard: id, base: shard.pending?.[i - 1]?.change ?? copy, change })
     }
     shard.backups = backups
-    this.#mark(shard, onCommit)
+    if (!isReadOnly) this.#mark(shard, onCommit)
   }
 
   /**

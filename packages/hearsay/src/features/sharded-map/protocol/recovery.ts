@@ -67,7 +67,7 @@ export class Recovery {
     if (++this.#ticks % 10 !== 0) return
     // Search the data directory again. A paused process that had a copy open may have exited since the last search.
     const isSearchDue = this.#ticks % SEARCH_TICKS[this.hasUnavailable ? 'unavailable' : 'later'] === 0
-    if (this.awaited.length > 0 && this.#replica.change.phase === 'settled' && isSearchDue)
+    if (this.awaited.length > 0 && this.#replica.change.hasEnded && isSearchDue)
       this.#replica.disk?.directory.search(new Set(change.present), (isBusy) => isBusy || this.#onSearched(change))
     this.#dropGivenUp()
     for (const { peer, isOverdue } of ownership.awaited) if (isOverdue) ownership.checkConnection(peer)

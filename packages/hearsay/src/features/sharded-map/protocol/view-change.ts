@@ -38,6 +38,11 @@ export class ViewChange implements Ballot {
     return this.failedOwners.length > 0
   }
 
+  /** Whether this node has no further step to take. */
+  get hasEnded(): boolean {
+    return this.isReadOnly ? this.isRestored : this.phase === 'settled'
+  }
+
   /** Reports this node's part of the phase as done, and enters the next phase when all members have done so. */
   *finishPhase(): Work {
     const { phase, participants } = this
