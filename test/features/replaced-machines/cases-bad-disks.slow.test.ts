@@ -140,6 +140,20 @@ it('does not take back a waiting write that it has shown, if the two full disks 
   expect(shown).toBeGreaterThan(0)
 })
 
+it('serves its keys after a takeover, if a sole server has lost the file with its identity', async () => {
+  const site = await Site.open('disk', 1)
+  const { net } = site
+  const server = site.at(0)
+  const disk = net.disk(server.node)
+  net.crash(server.node)
+  disk.writeFile('/data/machine', '')
+  await site.restart(server, disk)
+  await net.advance(20_000)
+  expect(server.node.findings()).toMatchObject([{ code: 'ERR_NO_QUORUM' }])
+  await net.settle(server.node.quorum.takeOver())
+  expect(await site.read(server)).toEqual(ALL_SESSIONS)
+})
+
 describe('a sole server whose disk has filled', () => {
   /** Returns the site, and its process, whose last writes wait for the disk. */
   async function fill(): Promise<[Site, Machine]> {

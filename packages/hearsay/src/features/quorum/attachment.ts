@@ -5,6 +5,7 @@ import { type DiskMonitor, diskMonitor } from '../../plugin-api/disk-monitor.ts'
 import { awaitsCluster } from '../../plugin-api/durable-folder.ts'
 import { MAY_BE_COPY, OLDER_PROCESS, type Problem } from './describe.ts'
 import { awaitOriginal, formerAddressOf } from './moved-voter.ts'
+import { type Holder, MAX_LEASE_MS } from './protocol/holders.ts'
 import type { LedgerState } from './protocol/messages.ts'
 import type { QuorumLayer } from './protocol/quorum-layer.ts'
 import { type Machine, STORAGES } from './protocol/roster.ts'
@@ -136,12 +137,15 @@ export class Attachment {
     this.#owner.onChange()
   }
 
-  /** Proves the exits of this machine's former processes by their locks. */
-  async checkLocks(): Promise<void> {
+  /**
+   * Proves the exits of this machine's former processes by their locks.
+   * @param earlier - Further processes that are known to have run on this directory.
+   */
+  async checkLocks(earlier: readonly Holder[] = []): Promise<void> {
     if (this.#isCheckingLocks) return
     this.#isCheckingLocks = true
     const { id } = this.machine
-    const suspects = this.#layer.ledger.holders.on(id).filter(({ hasLock }) => hasLock)
+    const suspects = [...this.#layer.ledger.holders.on(id), ...earlier].filter(({ hasLock }) => hasLock)
     const running = await this.#data.running().catch(() => undefined)
     this.#isCheckingLocks = false
     for (const { instance } of this.machine.id === id ? suspects : [])
@@ -172,7 +176,9 @@ export class Attachment {
     this.problem = undefined
     if (this.state === 'open') this.#opening.resolve()
     this.#owner.attach(this.#files, stored)
-    if (stored.length > 0) await this.checkLocks()
+    // A lease without an end never leaves its directory, so it is from this one even if that has lost its identity.
+    const standing = stored.flatMap(({ holders }) => holders).filter(({ lengthMs }) => lengthMs === MAX_LEASE_MS)
+    if (stored.length > 0) await this.checkLocks(standing)
   }
 
   /** An older process would lose its vote at this one's first write. One that has started after such a write has none. */

@@ -136,7 +136,7 @@ export function describeRival(name: string, isCopy: boolean): Problem {
   const cause = isCopy ? `its data directory is a copy of that of ${name}` : `${name} belongs to another cluster`
   const advice = isCopy
     ? 'restart it, and it sets the copied files aside and joins as a new machine'
-    : 'stop the machines whose data you do not want, move their data directories away, and start them again; or give the two clusters different keys'
+    : 'stop the machines whose data you do not want, move their data directories away, and start them again; if the others then have no quorum, take over on one of them; or give the two clusters different keys'
   return {
     code: 'ERR_FOREIGN_CLUSTER',
     message: `this node serves no keys, because ${escapeForTerminal(cause)}, and their maps cannot be merged`,
