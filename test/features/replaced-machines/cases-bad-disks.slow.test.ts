@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { SessionStore } from '../../../packages/hearsay/src/adapters/express-session/index.ts'
 import type { MemoryDisk } from '../../../packages/hearsay/src/testing/index.ts'
 import { ALL_SESSIONS, type Machine, SESSIONS, Site } from './cases-site.ts'
 import { damageUnusedCopy, reload, runFullDisks } from './full-disks.ts'
@@ -138,6 +139,61 @@ it('does not take back a waiting write that it has shown, if the two full disks 
     shown += before.filter(wasShown).length
   }
   expect(shown).toBeGreaterThan(0)
+})
+
+it.for([2, 3])('keeps the writes that waited for the first of %i full disks to get room', async (size) => {
+  const site = await Site.open('disk', size)
+  const { net } = site
+  const [first, ...others] = site.machines.map(({ node }) => net.disk(node)) as [MemoryDisk, ...MemoryDisk[]]
+  const keys = SESSIONS.slice(0, 20)
+  const fill = (disks: MemoryDisk[]): (() => void) => {
+    const repairs = disks.map((disk) => disk.fill())
+    return () => repairs.forEach((repair) => repair())
+  }
+  const write = (length: number): Promise<unknown> =>
+    Promise.all(keys.map((key) => site.at(0).map.set(key, 'x'.repeat(length))))
+  const readLengths = (): Promise<unknown[]> =>
+    net.settle(Promise.all(keys.map(async (key) => String(await site.at(1).map.get(key)).length)))
+  let freeOthers = fill(others)
+  await net.settle(write(5000)) // the first machine takes all keys
+  await net.advance(10_000)
+  freeOthers()
+  await net.advance(2000)
+  freeOthers = fill(others)
+  const freeFirst = fill([first])
+  const waiting = write(20_000)
+  await net.advance(10_000)
+  await readLengths()
+  freeFirst()
+  await net.advance(2000)
+  freeOthers()
+  await net.settle(waiting)
+  expect(new Set(await readLengths())).toEqual(new Set([20_000]))
+  await net.advance(60_000)
+  expect(new Set(await readLengths())).toEqual(new Set([20_000]))
+})
+
+it('confirms no logout whose first attempt is on no disk', async () => {
+  const site = await Site.open('disk', 2)
+  const { net } = site
+  const disks = site.machines.map(({ node }) => net.disk(node))
+  for (const disk of disks) await site.add({ disk })
+  await net.advance(10_000)
+  const store = new SessionStore(site.at(2).map)
+  const ids = SESSIONS.slice(0, 40).map((key) => `login of ${key}`)
+  await net.settle(Promise.all(ids.map((id) => store.set(id, { user: 'asha' }))))
+  for (const disk of disks) disk.fill(-1_000_000)
+  for (const key of SESSIONS)
+    site
+      .at(2)
+      .map.set(key, 'x'.repeat(5000))
+      .catch(() => {})
+  const logOut = async (): Promise<string[]> =>
+    (await net.settle(Promise.allSettled(ids.map((id) => store.destroy(id))))).map(({ status }) => status)
+  expect(await logOut()).not.toContain('fulfilled')
+  net.crash(site.at(0).node)
+  await net.advance(20_000)
+  expect(await logOut()).not.toContain('fulfilled')
 })
 
 it('serves its keys after a takeover, if a sole server has lost the file with its identity', async () => {

@@ -88,6 +88,21 @@ describe('a pod with a new volume that starts before the others', () => {
     expect(young.map(livenessOf)).toEqual([200, 200, 200])
   })
 
+  it('is not assumed if new machines have joined the cluster of a leftover volume', async () => {
+    const site = await Site.open('disk', 1)
+    const { net } = site
+    const leftover = net.disk(site.at(0).node)
+    net.cutPower(site.at(0).node)
+    site.listed.clear()
+    const young = await site.add()
+    await timeToReady(site, young)
+    await site.add({ disk: leftover })
+    await net.advance(30_000)
+    await timeToReady(site, await site.add())
+    await net.advance(30_000)
+    expect([young.node.findings()[0]?.code, livenessOf(young)]).toEqual(['ERR_FOREIGN_CLUSTER', 200])
+  })
+
   it('leaves the decision to an operator if it has served for over an hour', async () => {
     const [site, early] = await startFirst(3_700_000)
     expect(livenessOf(early)).toBe(200)

@@ -8,7 +8,7 @@ const MAX_AGE_MS = 3_600_000
 
 /**
  * Recognizes a false start: a machine with a new disk has founded a cluster before it could find the existing one. That is
- * assumed only if the other cluster serves and is larger, because a leftover volume has an older cluster too.
+ * assumed only if the other cluster has served, and was larger even then, because a leftover volume has an older cluster too.
  * @returns The name of a member of the cluster that the machine should have joined.
  */
 export function findMissedMember(
@@ -18,12 +18,14 @@ export function findMissedMember(
 ): string | undefined {
   if (rival === undefined || !peers.isForeign(rival.status)) return undefined
   const hasStoredMaps = !isDiskless(own) && ledger.views.size > 0
-  const isYoung = wallMs - foundedAtOf(ledger.roster) < MAX_AGE_MS
+  const foundedAt = foundedAtOf(ledger.roster)
+  const isYoung = wallMs - foundedAt < MAX_AGE_MS
   const theirs = peers.heard
     .map(({ status }) => status)
     .filter(({ cluster, role }) => cluster === rival.status.cluster && role >= ROLES.witness)
   const ownSize = Math.max(ledger.roster.voters.length, ledger.machines.remaining.length)
-  const isLarger = new Set(theirs.map(({ machine }) => machine.id)).size > ownSize
+  const earlier = theirs.filter(({ machine }) => machine.createdAt < foundedAt)
+  const isLarger = new Set(earlier.map(({ machine }) => machine.id)).size > ownSize
   const serving = theirs.find(({ role, hasHadLease }) => role === ROLES.member && hasHadLease)
   return hasStoredMaps && isYoung && isLarger ? serving?.machine.name : undefined
 }

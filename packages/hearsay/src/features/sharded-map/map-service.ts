@@ -213,15 +213,16 @@ export class MapService {
     const isLazyBatch = operations.every(isLazy)
     const recorded = sequence > 0 ? shards.local.resultOf(id, slot, sequence) : undefined
     if (recorded === 'superseded') return { status: STATUSES.superseded, body: NOTHING }
-    // In a read-only view, nothing confirms that the holders have stored the first attempt.
-    if (recorded !== undefined && !shard.isCommitted && !shard.hasPending) return RETRY
     const failedDisk = shards.failedDiskOf(shard)
     const isBacklogged = isLazyBatch && shards.pending.writes > this.#replacements.capacity
     if (isBacklogged && failedDisk === undefined) return RETRY
     // No request waits for a failed disk, except a retry, whose first attempt may be among the pending writes.
     if (failedDisk !== undefined && sequence === 0) return { status: STATUSES.served, body: NOTHING } // it has expired
-    const wouldWait = shard.hasPending && !isLazyBatch && !batch.isRetry && recorded === undefined
-    if (failedDisk !== undefined && wouldWait) return failure(this.#diskError(failedDisk))
+    const needsCommit = sequence > 0 && !isLazyBatch && (shard.hasPending || !shard.isCommitted)
+    const isFirstAttempt = !batch.isRetry && recorded === undefined
+    if (failedDisk !== undefined && needsCommit && isFirstAttempt) return failure(this.#diskError(failedDisk))
+    // A read-only view never confirms its copies. Even a write that changes nothing may rest on one that no disk has.
+    if (needsCommit && !shard.hasPending) return RETRY
     const body =
       recorded ?? (sequence === 0 ? this.#removeExpired(key, shard) : this.#run(key, shard, batch, isLazyBatch))
     const reply = { status: STATUSES.served, body }

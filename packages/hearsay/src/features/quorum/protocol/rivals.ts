@@ -46,10 +46,10 @@ export class Rivals {
     return isOlder || env.now() - Math.max(joinedAt, this.#strandedSince) >= GIVE_UP_MS.diskless
   }
 
-  /** Returns whether a live peer belongs to a cluster that prevails over a given one. */
+  /** Returns whether a live peer has had a quorum in a cluster that prevails over a given one. */
   isOutranked(cluster: number): boolean {
     return this.#context.peers.heard.some(
-      ({ status }) => status.cluster > 0 && status.cluster < cluster && !status.isStranded,
+      ({ status }) => status.hasHadLease && status.cluster > 0 && status.cluster < cluster && !status.isStranded,
     )
   }
 

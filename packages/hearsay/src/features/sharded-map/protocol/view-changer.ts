@@ -254,7 +254,7 @@ export class ViewChanger {
     yield* until(() => false)
   }
 
-  *#offerCopies({ participants }: ViewChange, view: View, outages: Outages): Work {
+  *#offerCopies({ participants, isReadOnly }: ViewChange, view: View, outages: Outages): Work {
     const { local, primary, history } = this.#replica
     const { cost } = history
     const self = this.#replica.self.id
@@ -263,9 +263,10 @@ export class ViewChanger {
     for (const shard of local) {
       if (!view.holdersOf(shard.id).some(({ id }) => id === self)) this.spareBytes += withIndex(0, shard.copy.bytes)
       const owner = links.get(view.placement.owner(shard.id)?.instance ?? -1)
-      // If this node is no longer the shard's owner and one of the shard's backups has failed, this node aborts its
-      // pending writes. They would never commit, because only the new owner can replace that backup.
-      if (owner !== undefined && shard.backups.some(({ isClosed }) => isClosed)) primary.demote(shard)
+      // A former owner aborts its pending writes if they wait for a backup that has failed, which only the new owner can
+      // replace. It also does if they may wait for a failed disk. They could commit later, although no offer has them.
+      const mayBeStuck = isReadOnly || this.#replica.hasDiskFailed || shard.backups.some(({ isClosed }) => isClosed)
+      if (owner !== undefined && mayBeStuck) primary.demote(shard)
       if (this.isOrdered && outages.isOutdated(shard, self)) this.#replica.drop(shard)
       else owner?.send({ type: 'offer', shard: shard.id, offer: shard.copy })
       yield cost
