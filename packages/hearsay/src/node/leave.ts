@@ -76,6 +76,8 @@ export interface Lifecycle {
   onFailure?: ((cause: string) => void) | undefined
   /** Returns whether the node has a map open that needs a quorum. Without one, the node is then not ready. */
   needsQuorum?: () => boolean
+  /** Returns whether the node can join its cluster only after a restart, as a new machine. */
+  needsRestart?: () => boolean
   /** What the user should do if work does not finish before the shutdown's deadline. */
   timeoutAdvice: string
   logger?: Logger | undefined

@@ -188,11 +188,6 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     return this.#layer.phase === 'active' && !this.hasDisk && this.#layer.grounds.hasCurrentCopies
   }
 
-  /** Whether this node stands back, and the next process of its directory would join as a new machine. */
-  get needsRestart(): boolean {
-    return this.isCutOff && (this.#attachment.isKnownCopy || this.#missedMember !== undefined)
-  }
-
   /** The names of the live members that want to keep keys, but cannot take any from this node. */
   get unableToServe(): string[] {
     const { peers } = this.#layer
@@ -458,6 +453,8 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     context.hook('leaving', onLeaving)
     context.hook('drain', ({ signal }) => (this.#role === ROLES.witness ? this.depart(signal, false) : undefined))
     lifecycleOf(node).beforeServers.set(this, onLeaving) // the process may be killed before its requests have ended
+    lifecycleOf(node).needsRestart = () =>
+      this.isCutOff && (this.#attachment.isKnownCopy || this.#missedMember !== undefined)
     context.hook('close', () => this.#waiters.close(new HearsayError('ERR_CLOSED', `node ${node.name} is closed`)))
   }
 

@@ -80,10 +80,8 @@ export function createProbes(node: ManagedNode, options: ProbeOptions = {}): Pro
   for (const handle of pending.keys()) awaitReady(handle)
 
   const whyDead = (): string | undefined => (node.isClosed && !lifecycle.isStopping ? 'the node has closed' : undefined)
-  const whyDisplaced = (): string | undefined => {
-    const { quorum } = node as { readonly quorum?: Voting }
-    return quorum?.needsRestart === true && !lifecycle.isStopping ? 'the node must join as a new machine' : undefined
-  }
+  const whyDisplaced = (): string | undefined =>
+    lifecycle.needsRestart?.() === true && !lifecycle.isStopping ? 'the node must join as a new machine' : undefined
   const whyRestart = (): string | undefined => whyDead() ?? whyDisplaced()
   const whyLockedOut = (): string | undefined =>
     node.findings().some(({ code }) => code === 'ERR_LOCKED_OUT') ? "the cluster refuses the node's key" : undefined
