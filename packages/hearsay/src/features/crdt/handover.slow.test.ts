@@ -84,7 +84,7 @@ describe('the handover of a CRDT', () => {
   })
 
   it.each([0, 0.2])('keeps the update of a job that leaves before it has joined (loss %d)', async (loss) => {
-    const net = dataNetwork({ seed: 2, loss })
+    const net = dataNetwork({ seed: 3, loss })
     const counter = (await net.createNode({ name: 'a' })).crdt('jobs', GCounter)
     for (let i = 1; i <= 6; i++) {
       const job = await net.createNode({ name: `job${i}`, join: 'a' })
