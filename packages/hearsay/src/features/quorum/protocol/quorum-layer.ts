@@ -438,7 +438,8 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     ledger.holders.sweep((machine) => ledger.mayVote(machine))
     lease.expire()
     this.attendance.updateSilences()
-    this.#rivals.setStranded(!this.#hasDisk && this.#isInUse && this.grounds.mayBeOutdated)
+    const mayBeOutdated = this.#isInUse && this.grounds.mayBeOutdated
+    this.#rivals.setStranded(mayBeOutdated && (!this.#hasDisk || this.grounds.hasLostItsVoters))
     this.#followRival()
     this.#hasVoted ||= ledger.mayVote(this.#own.machine.id)
     if (this.#isInUse) this.#greeter.stopWaitingIfInformed()
