@@ -3,11 +3,12 @@ import type { MemoryDisk } from '../../../packages/hearsay/src/testing/index.ts'
 import { pick, randomStream } from '../../simulation/whole-node/plan.ts'
 import { type Machine, SESSIONS, Site } from './cases-site.ts'
 
-const EVENTS = ['fill', 'fill', 'free', 'start', 'start', 'start', 'leave', 'kill', 'kill', 'restart'] as const
+const EVENTS = ['fill', 'fill', 'free', 'start', 'start', 'start', 'leave', 'kill', 'kill', 'restart', 'block'] as const
 const PAUSES_MS = [0, 5, 50, 300, 1000, 1500, 3000, 8000] as const
 /** With a little room, a small batch fits and the next one fails. */
 const FREE_BYTES = [0, 0, 0, 60, 400, 3000] as const
 const SPARE_COPIES = ['no', 'an intact', 'a damaged'] as const
+const BLOCKS_MS = [1000, 3000, 9000] as const
 const WRITE_EVERY_MS = 250
 
 /** A data directory, with the processes that run on it. */
@@ -84,6 +85,10 @@ export async function runFullDisks(seed: number): Promise<FullDisksResult> {
     }
     if (running.size === 0) return undefined
     const machine = pick([...running], rng)
+    if (event === 'block') {
+      net.block(machine.node, pick(BLOCKS_MS, rng))
+      return machine.name
+    }
     running.delete(machine)
     if (event === 'leave') machine.node.leave().catch(() => {})
     else net.crash(machine.node)

@@ -691,6 +691,19 @@ describe('a disk', () => {
     expect(await net.settle(hit(0, 'guesser'))).toBe(21)
   })
 
+  it('that is full counts a request once, although a paused worker sends it again', async () => {
+    const servers = await filled('one host', 2)
+    const { net } = servers
+    const { node, map } = servers.at(1)
+    const store = new RateLimitStore(map)
+    store.init({ windowMs: HOUR_MS })
+    servers.disk(0).fill()
+    await servers.codeOf(Promise.all(KEYS.map((key) => map.set(`new ${key}`, key, { timeoutMs: 1000 }))))
+    net.block(node, 9000)
+    const hits = await net.settle(Promise.all(KEYS.slice(0, 20).map((key) => store.increment(`client ${key}`))))
+    expect(new Set(hits.map(({ totalHits }) => totalHits))).toEqual(new Set([1]))
+  })
+
   it('that is full lets a single server start, and serve reads', async () => {
     const servers = await filled('one host')
     servers.kill([0])

@@ -82,6 +82,8 @@ export class MapService {
    * each request, and not for each client.
    */
   readonly #unstored: RecentCounts<Count & { readonly entry: Entry }>
+  /** For each client slot, oldest first: the last request that has changed `#unstored`. A retry must not count again. */
+  readonly #unstoredResults = new Map<number, { readonly sequence: number; readonly response: Uint8Array }>()
   #isStoreDue = false
 
   constructor(holder: Holder, codec: Codec<unknown>) {
@@ -211,7 +213,7 @@ export class MapService {
       return isFinal ? failure(this.#holder.problems.unavailable()) : RETRY
     }
     const isLazyBatch = operations.every(isLazy)
-    const recorded = sequence > 0 ? shards.local.resultOf(id, slot, sequence) : undefined
+    const recorded = sequence > 0 ? this.#resultOf(id, slot, sequence) : undefined
     if (recorded === 'superseded') return { status: STATUSES.superseded, body: NOTHING }
     const failedDisk = shards.failedDiskOf(shard)
     const isBacklogged = isLazyBatch && shards.pending.writes > this.#replacements.capacity
@@ -299,6 +301,7 @@ export class MapService {
     if (entry === stored && last === undefined && !isRetry) return response
     if (isInMemory) {
       this.#keepInMemory(key, entry)
+      this.#keepResult(slot, sequence, response)
       return response
     }
     this.#unstored.set(key, undefined, now)
@@ -323,6 +326,20 @@ export class MapService {
     const count = this.#countOf(entry, this.#now)
     this.#unstored.set(key, count && { ...count, entry: entry as Entry }, this.#now)
     this.#storeLater()
+  }
+
+  #keepResult(slot: number, sequence: number, response: Uint8Array): void {
+    const results = this.#unstoredResults
+    results.delete(slot)
+    results.set(slot, { sequence, response: response.slice() })
+    if (results.size > this.#replacements.capacity) results.delete(results.keys().next().value as number)
+  }
+
+  /** See `ShardTable.resultOf()`. */
+  #resultOf(id: number, slot: number, sequence: number): Uint8Array | 'superseded' | undefined {
+    const unstored = this.#unstoredResults.get(slot)
+    if (unstored === undefined || unstored.sequence < sequence) return this.#shards.local.resultOf(id, slot, sequence)
+    return unstored.sequence === sequence ? unstored.response : 'superseded'
   }
 
   #storeLater(): void {
