@@ -88,29 +88,6 @@ describe('a pod with a new volume that starts before the others', () => {
     expect(young.map(livenessOf)).toEqual([200, 200, 200])
   })
 
-  it.for([
-    ['a pair', 2, 1],
-    ['a leftover volume', 3, 3],
-  ] as const)('goes on beside what remains of %s, once the rest of that has vanished', async ([, size, count]) => {
-    const site = await Site.open('disk', size)
-    const { net } = site
-    const remaining = net.disk(site.at(0).node)
-    for (const { node } of site.machines) net.cutPower(node)
-    site.listed.clear()
-    const young = await Array.fromAsync({ length: count }, () => site.add())
-    const [first] = young as [Machine]
-    await net.settle(Promise.all(SESSIONS.map((key) => first.map.set(key, 'signed in'))))
-    await site.add({ disk: remaining })
-    await net.advance(240_000)
-    expect(first.node.findings()).toMatchObject([{ code: 'ERR_FOREIGN_CLUSTER' }])
-    await net.advance(120_000)
-    expect(await site.read(first)).toEqual(ALL_SESSIONS)
-    await net.advance(600_000)
-    expect(await site.read(first)).toEqual(ALL_SESSIONS)
-    expect(site.at(-1).node.findings()).toMatchObject([{ code: 'ERR_FOREIGN_CLUSTER' }])
-    expect(remaining.list()).not.toContainEqual(expect.stringContaining('copied-'))
-  })
-
   it('is not assumed if new machines have joined the cluster of a leftover volume', async () => {
     const site = await Site.open('disk', 1)
     const { net } = site

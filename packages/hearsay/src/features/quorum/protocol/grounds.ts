@@ -53,14 +53,6 @@ export class Grounds {
     return this.#lease.remainingMs <= 0 && !this.isMajority(present) && this.#mayHaveServed(present)
   }
 
-  /** Whether the voters outside this group have all exited or vanished, so that no wait will bring a quorum back. */
-  get hasLostItsVoters(): boolean {
-    const attendance = this.#attendance
-    const { present } = attendance
-    const missing = this.#context.ledger.voters.filter(({ id }) => !present.has(id))
-    return missing.every((voter) => attendance.hasExited(voter) || attendance.hasVanished(voter))
-  }
-
   /**
    * Returns whether some machines are more than half of the voters. A container that has restarted counts only beside all
    * other voters, because one of them may have seen it exit, and have gone on without a majority.

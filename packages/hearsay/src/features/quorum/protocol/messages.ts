@@ -46,7 +46,7 @@ export interface Status {
   readonly unfitness: number
   /** Whether a quorum has answered it, or a process of its directory whose place it has taken in a reload. */
   readonly hasHadLease: boolean
-  /** Whether it has no quorum, copies that may be old, and no disk or no voters to wait for. No other cluster yields to it. */
+  /** Whether it has no disk and no quorum, and copies that may be old. No other cluster yields to it then. */
   readonly isStranded: boolean
   /** Whether it has opened its maps, and has then found that its directory is a copy. It is never cleared. */
   readonly isCopy: boolean

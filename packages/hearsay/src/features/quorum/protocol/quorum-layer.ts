@@ -438,8 +438,7 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     ledger.holders.sweep((machine) => ledger.mayVote(machine))
     lease.expire()
     this.attendance.updateSilences()
-    const mayBeOutdated = this.#isInUse && this.grounds.mayBeOutdated
-    this.#rivals.setStranded(mayBeOutdated && (!this.#hasDisk || this.grounds.hasLostItsVoters))
+    this.#rivals.setStranded(!this.#hasDisk && this.#isInUse && this.grounds.mayBeOutdated)
     this.#followRival()
     this.#hasVoted ||= ledger.mayVote(this.#own.machine.id)
     if (this.#isInUse) this.#greeter.stopWaitingIfInformed()
