@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { shardedMap } from '../../../packages/hearsay/src/plugins.ts'
 import { virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
-import { SESSIONS } from './cases-site.ts'
+import { ALL_SESSIONS, SESSIONS, Site } from './cases-site.ts'
 
 /** Starts members at their own addresses, and stores the sessions. */
 async function open(seed: number, count: number, dataDir?: string) {
@@ -69,3 +69,28 @@ describe.each([1, 2, 3, 4])('with seed %i, every member emits one event', (seed)
     expect([at(0), away].map(({ losses }) => losses.length)).toEqual([2, 2])
   })
 })
+
+it.for([3000, 9000])(
+  'reports no loss on a worker that pauses for %i ms while another hands their vote over',
+  async (ms) => {
+    let handovers = 0
+    for (const seed of [1, 2, 3, 4, 5, 6]) {
+      const site = await Site.open('disk', 1, seed)
+      const { net } = site
+      const leaving = site.at(0)
+      const paused = await site.add({ disk: net.disk(leaving.node) })
+      await net.advance(5000)
+      net.block(paused.node, ms)
+      const newcomer = await site.add()
+      const hasOnlyVote = (): boolean =>
+        newcomer.node.quorum.status().voters.every(({ name }) => name === newcomer.name)
+      await net.advance(1000)
+      leaving.node.leave().catch(() => {})
+      await net.advance(ms - 1100)
+      handovers += Number(hasOnlyVote())
+      await net.advance(30_000)
+      expect([await site.read(paused), paused.losses]).toEqual([ALL_SESSIONS, 0])
+    }
+    expect(handovers).toBeGreaterThan(0)
+  },
+)

@@ -34,7 +34,8 @@ import { isDiskless } from './protocol/machine-records.ts'
 import { QUORUM_PROTOCOL, type QuorumEvent, ROLES, UNFITNESS } from './protocol/messages.ts'
 import { type OwnStatus, QuorumLayer } from './protocol/quorum-layer.ts'
 import type { Need } from './protocol/requester.ts'
-import { discardsCopies, type Machine, type Roster, tieBreakerOf } from './protocol/roster.ts'
+import { discardsCopies, type Machine, tieBreakerOf } from './protocol/roster.ts'
+import { SoleVote } from './sole-vote.ts'
 import { Unheard } from './unheard.ts'
 
 /**
@@ -277,11 +278,15 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
 
   /** Adds a listener for forced changes that give up this node's copies. It gets the names of the missing voters. */
   onDiscard(listener: (missing: readonly string[]) => void): void {
+    const soleVote = new SoleVote(this.#layer, this.#context.host)
     let last = this.#layer.ledger.roster
     this.onChange(() => {
       const earlier = last
       last = this.#layer.ledger.roster
-      if (!discardsCopies(earlier, last) && !this.#hasServedOldCopy(earlier, last)) return
+      const isServing =
+        this.#attachment.state === 'open' && this.#unfitness === UNFITNESS.none && this.#need === 'lease'
+      const hasServedOldCopy = soleVote.onChange(this.machine) && isServing
+      if (!discardsCopies(earlier, last) && !hasServedOldCopy) return
       const missing = describeVoters(this.#layer, this.#machine, earlier).filter(({ isLive }) => !isLive)
       listener(missing.map(({ name }) => name))
     })
@@ -383,15 +388,6 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     const isDone = this.#role === ROLES.member && this.#need !== 'lease'
     const unfitness = Math.max(this.#unfitness, isDone ? UNFITNESS.leaving : UNFITNESS.none)
     return { machine: this.#machine, group, isOpen: state === 'open', role: this.#role, unfitness }
-  }
-
-  /** A sole voter accepts every change. One that has missed several has served from an old copy of its directory. */
-  #hasServedOldCopy(earlier: Roster, later: Roster): boolean {
-    const isOwn = ({ id }: Machine): boolean => id === this.machine
-    const wasSoleVoter = earlier.voters.length === 1 && earlier.voters.some(isOwn) && this.#attachment.state === 'open'
-    const hasMissedChanges = later.floor === earlier.floor && later.number > earlier.number + 1
-    const wasMeantToStay = this.#unfitness === UNFITNESS.none && this.#need === 'lease'
-    return wasSoleVoter && hasMissedChanges && wasMeantToStay && !later.voters.some(isOwn)
   }
 
   #findings(): Problem[] {
