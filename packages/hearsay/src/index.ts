@@ -134,3 +134,4 @@ export type { AccrualDetector } from './membership/detection/phi/accrual-detecto
 export { AkkaPhiAccrual, type AkkaPhiOptions } from './membership/detection/phi/akka-phi-accrual.ts'
 export { CassandraPhiAccrual, type CassandraPhiOptions } from './membership/detection/phi/cassandra-phi-accrual.ts'
 export { PhiAccrual, type PhiAccrualOptions } from './membership/detection/phi/phi-accrual.ts'
+export type { WitnessRecord, WitnessRecordOptions } from './host/witness-record.ts'

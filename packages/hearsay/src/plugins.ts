@@ -24,7 +24,7 @@ export type { Federation, FederationApi, FederationOptions, FederationStats } fr
 export { federation } from './features/federation/index.ts'
 
 // The quorum
-export type { Quorum, QuorumApi, QuorumState, QuorumVoter } from './features/quorum/api.ts'
+export type { Quorum, QuorumApi, QuorumRecord, QuorumState, QuorumVoter } from './features/quorum/api.ts'
 export { witness } from './features/quorum/index.ts'
 
 // Rings and singletons

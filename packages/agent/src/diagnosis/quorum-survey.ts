@@ -30,6 +30,7 @@ export const voterList: v.GenericSchema<unknown, readonly QuorumVoter[]> = v.pip
       host: text,
       isLive: v.boolean(),
       isWitness: v.boolean(),
+      isRecord: v.optional(v.boolean(), false),
       breaksTies: v.boolean(),
       isCritical: v.boolean(),
     }),

@@ -1,5 +1,6 @@
 import type { DurationStats, NodeWarning, Overrides } from 'hearsay-common'
 import type { TransportStates, TransportKind } from '../core/ports.ts'
+import type { WitnessRecord } from '../host/witness-record.ts'
 import type { SerfOptions } from '../membership/serf/options.ts'
 import type { ProfileName, SwimOptions } from '../membership/swim/options.ts'
 import type { Storm, StormOptions } from '../transport/storm-api.ts'
@@ -179,6 +180,8 @@ export interface BaseNodeOptions {
    * local disk, belong to this user, and not be writable by other users. Requires the `lmdb` package. Default: none.
    */
   readonly dataDir?: string | undefined
+  /** A record that votes as a witness, so that two machines survive the loss of either. Default: none. */
+  readonly witness?: WitnessRecord | undefined
   /** The timing preset for the failure detector and gossip. Default: `'lan'`. */
   readonly profile?: ProfileName | undefined
   /**

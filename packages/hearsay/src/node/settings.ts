@@ -18,6 +18,7 @@ import {
 import { encodeTags } from '../codec/index.ts'
 import { MAX_DATAGRAM_BYTES } from '../codec/packet-codec.ts'
 import type { MemberLocation } from '../core/ports.ts'
+import type { WitnessRecord } from '../host/witness-record.ts'
 import { SERF_DEFAULTS, type SerfOptions } from '../membership/serf/options.ts'
 import { MAX_META_BYTES, MAX_NAME_BYTES } from '../membership/swim/limits.ts'
 import { swimOptions, type SwimOptions } from '../membership/swim/options.ts'
@@ -59,6 +60,8 @@ export interface NodeSettings {
   readonly label: string | undefined
   /** The data directory. Undefined if the node has none. */
   readonly dataDir: string | undefined
+  /** The record that votes as a witness. Undefined if the node has none. */
+  readonly witness: WitnessRecord | undefined
   readonly dialect: Dialect
   readonly admission: boolean
   readonly compress: boolean
@@ -83,6 +86,7 @@ export const BASE_OPTION_RULES: Rules<BaseNodeOptions> = {
   key: ['string', 'object', 'array'],
   label: 'string',
   dataDir: 'string',
+  witness: withMethods('a record with read() and compareAndSet()', 'read', 'compareAndSet'),
   profile: 'string',
   pauseToleranceMs: DURATION,
   swim: 'object',
@@ -121,6 +125,7 @@ export function nodeSettings(options: BaseNodeOptions, defaultName: string): Nod
     keys: options.key === undefined ? undefined : keyList(options.key).map(parseKey),
     label: checkLabel(options.label),
     dataDir: options.dataDir,
+    witness: options.witness,
     dialect,
     admission: options.admission ?? true,
     compress: options.compress ?? true,

@@ -4,6 +4,7 @@ export type { Simulation } from '../sim/engine/simulation.ts'
 export type { Fault, FaultSchedule } from '../sim/faults/fault.ts'
 export type { Network, Undo } from '../sim/network/network.ts'
 export { MemoryDisk } from './memory-disk.ts'
+export { MemoryRecord } from './memory-record.ts'
 export {
   type ExtendedNode,
   VirtualNetwork,

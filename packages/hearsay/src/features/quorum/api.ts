@@ -43,16 +43,29 @@ export interface QuorumState {
   readonly hasQuorum: boolean
   /** Oldest first. It is empty until a member opens something that needs a quorum. */
   readonly voters: readonly QuorumVoter[]
+  /** The record of the option `witness`. Undefined without that option. */
+  readonly record?: QuorumRecord | undefined
+}
+
+/** A node's view of the record that votes as a witness. */
+export interface QuorumRecord {
+  readonly name: string
+  /** The time since this node last read or wrote it, in milliseconds. Undefined if it never has. The voters take turns. */
+  readonly lastContactMs?: number | undefined
+  /** Why this node cannot use it. Undefined if it can, or has not tried yet. */
+  readonly problem?: string | undefined
 }
 
 /** A machine that votes. The processes that share a data directory are one machine. Without one, each process is. */
 export interface QuorumVoter {
   /** The name of one of its members. */
   readonly name: string
-  /** Its IP address. */
+  /** Its IP address. It is empty for a record. */
   readonly host: string
   readonly isLive: boolean
   readonly isWitness: boolean
+  /** Whether it is the record of the option `witness`, and not a machine. */
+  readonly isRecord: boolean
   /** Whether it is the one of two voters that goes on when they lose each other. Only a machine with a disk can be. */
   readonly breaksTies: boolean
   /** Whether the others would stop if it lost its power or its network now. */

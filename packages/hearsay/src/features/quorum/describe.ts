@@ -3,7 +3,7 @@ import type { Finding } from '../../transport/ports.ts'
 import type { QuorumVoter } from './api.ts'
 import { isDiskless } from './protocol/machine-records.ts'
 import type { QuorumLayer } from './protocol/quorum-layer.ts'
-import { isMajority, type Machine, type Roster, tieBreakerOf } from './protocol/roster.ts'
+import { isMajority, type Machine, type Roster, STORAGES, tieBreakerOf } from './protocol/roster.ts'
 
 /** Explains the command that gives missing machines up. */
 export const TAKE_OVER = 'run "hearsay take-over" or call node.quorum.takeOver()'
@@ -27,7 +27,8 @@ export function describeVoters(
     const rest = new Set([...live].filter((id) => id !== voter.id))
     const hasQuorumLeft = isMajority(roster, rest) || rest.has(tieBreakerOf(roster)?.id ?? -1)
     const isCritical = live.has(voter.id) && !hasQuorumLeft
-    return { name, host, isLive: live.has(voter.id), isWitness: voter.isWitness, breaksTies, isCritical }
+    const isRecord = voter.storage === STORAGES.record
+    return { name, host, isLive: live.has(voter.id), isWitness: voter.isWitness, isRecord, breaksTies, isCritical }
   })
 }
 

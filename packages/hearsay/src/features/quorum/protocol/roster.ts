@@ -3,8 +3,8 @@ import { isSameMachine } from '../../../core/machine.ts'
 /** The most voters. More would only add traffic, because five already survive the loss of two. */
 export const MAX_VOTERS = 5
 
-/** How long a machine keeps what it has promised: as long as its process, its container or its disk. */
-export const STORAGES = { memory: 0, container: 1, disk: 2 } as const
+/** How long a machine keeps what it has promised: as long as its process, its container, its disk, or the record that it is. */
+export const STORAGES = { memory: 0, container: 1, disk: 2, record: 3 } as const
 
 /** A cluster's id has one bit for a founder without a disk, 32 for the second of its founding, and 20 random ones. */
 export const CLUSTER_ID = { diskless: 0x10_0000_0000_0000, second: 0x10_0000 } as const
