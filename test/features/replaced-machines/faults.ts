@@ -2,16 +2,19 @@ import type { AppProcess } from '../../simulation/platforms/app-process.ts'
 import type { Host } from '../../simulation/platforms/host.ts'
 import type { Trial } from './trial.ts'
 
+/** Six steps exceed the time for which a node waits for the record. */
+const SLOWNESS_STEP_MS = 700
+
 /** Something that happens to a site. It names its victims by rank, so it means the same for every version of hearsay. */
 export interface Fault {
   readonly kind: FaultKind
-  /** The time since the first fault. */
+  /** The time since the first fault of the site. A fault of the record can come before that. */
   readonly atMs: number
-  /** Ignored by the kinds that take no time. */
+  /** Ignored by the kinds that take no time. A record is rolled back by this much. */
   readonly durationMs: number
   /** Positions among the running processes, oldest first. They wrap around. */
   readonly ranks: readonly number[]
-  /** The new number of replicas, for `scaling`. */
+  /** The new number of replicas, for `scaling`. It also sets how slow a slow record is. */
   readonly replicas: number
 }
 
@@ -29,9 +32,14 @@ export type FaultKind =
   | 'DNS outage'
   | 'rollout'
   | 'scaling'
+  | 'record outage'
+  | 'record slow'
+  | 'record unreachable from one side'
+  | 'record loses replies'
+  | 'record rolled back'
 
 /** Begins a fault. Returns the function that ends it, if it takes time. */
-export function begin(trial: Trial, { kind, ranks, replicas }: Fault): (() => void) | undefined {
+export function begin(trial: Trial, { kind, ranks, replicas, durationMs }: Fault): (() => void) | undefined {
   const { datacenter, platform, processes } = trial
   const victims = [...new Set(ranks.flatMap((rank) => processes[rank % processes.length] ?? []))]
   const hosts = hostsOf(victims)
@@ -63,12 +71,23 @@ export function begin(trial: Trial, { kind, ranks, replicas }: Fault): (() => vo
     case 'scaling':
       platform.scale(replicas)
       return undefined
+    case 'record outage':
+      return datacenter.database.impair({ kind: 'down' })
+    case 'record slow':
+      return datacenter.database.impair({ kind: 'slow', delayMs: replicas * SLOWNESS_STEP_MS })
+    case 'record unreachable from one side':
+      return datacenter.database.impair({ kind: 'blocked', hosts })
+    case 'record loses replies':
+      return datacenter.database.impair({ kind: 'loses replies' })
+    case 'record rolled back':
+      datacenter.database.rollBack(durationMs)
+      return undefined
   }
 }
 
 /** Plays some faults, and resolves when the last one has ended. */
 export async function playFaults(trial: Trial, faults: readonly Fault[]): Promise<void> {
-  const startedAt = trial.now
+  const startedAt = trial.now - (faults[0]?.atMs ?? 0)
   let open = 0
   for (const fault of faults) {
     await trial.pass(startedAt + fault.atMs - trial.now)

@@ -26,6 +26,8 @@ const AFTERMATH_MS = 10 * SECOND
 interface Roster {
   readonly voters: readonly Machine[]
   readonly tieBreaker: Machine | undefined
+  /** Whether the record is a further voter. */
+  readonly hasRecord: boolean
 }
 
 /** A disk with the processes that use it, or one process without a disk. */
@@ -155,7 +157,7 @@ export class Machines {
       isBypassed: false,
       servedAt: -Infinity,
       quorateAt: -Infinity,
-      roster: { voters: [], tieBreaker: undefined },
+      roster: { voters: [], tieBreaker: undefined, hasRecord: false },
       seenExits: new Set(),
     }
     this.all.push(machine)
@@ -163,14 +165,17 @@ export class Machines {
   }
 
   #updateRoster(machine: Machine): void {
-    const { hasQuorum, voters } = (awakeOn(machine)[0] as AppProcess).node.quorum.status()
+    const { node, instance } = awakeOn(machine)[0] as AppProcess
+    const { hasQuorum, voters: all } = node.quorum.status()
+    const voters = all.filter(({ isRecord }) => !isRecord)
     if (hasQuorum && voters.length > 0) {
       const machines = voters.map(({ host }) => this.#machineAt(host))
       const tieBreaker = machines.find(({ hasDisk }, i) => hasDisk && voters[i]?.breaksTies === true)
-      machine.roster = { voters: machines, tieBreaker }
+      machine.roster = { voters: machines, tieBreaker, hasRecord: all.length > voters.length }
     }
     const reached = machine.roster.voters.filter((voter) => areInTouch(machine, voter))
-    if (isQuorum(reached, machine.roster)) machine.quorateAt = this.#now
+    const hasRecord = hasQuorum && !machine.isBypassed && this.#platform.datacenter.database.isSoundFrom(instance.host)
+    if (isQuorum(reached, machine.roster, hasRecord)) machine.quorateAt = this.#now
   }
 
   /** A process that has restarted at an address takes its predecessor's vote only once it is ready. */
@@ -208,7 +213,7 @@ export class Machines {
         const missing = missingFrom(roster)
         const areGone = missing.length > 0 && missing.every((one) => this.isDestroyed(one) || this.#isOverdue(one))
         const hasVoter = roster.voters.some(isPresent)
-        return areGone && (isQuorum(missing, roster) || !hasVoter)
+        return areGone && (isQuorum(missing, roster, true) || !hasVoter)
       })
     )
   }
@@ -224,8 +229,9 @@ export function areInTouch(a: Machine, b: Machine): boolean {
   return isAwake(a) && isAwake(b) && areConnected(latestOn(a).instance.host, latestOn(b).instance.host)
 }
 
-function isQuorum(some: readonly Machine[], { voters, tieBreaker }: Roster): boolean {
-  return 2 * some.length > voters.length || (tieBreaker !== undefined && some.includes(tieBreaker))
+function isQuorum(some: readonly Machine[], { voters, tieBreaker, hasRecord }: Roster, withRecord: boolean): boolean {
+  const votes = some.length + Number(hasRecord && withRecord)
+  return 2 * votes > voters.length + Number(hasRecord) || (tieBreaker !== undefined && some.includes(tieBreaker))
 }
 
 function awakeOn({ processes }: Machine): AppProcess[] {

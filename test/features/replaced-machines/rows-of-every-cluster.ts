@@ -16,7 +16,8 @@ const VOLUMES: Variant = ['StatefulSet', 'disk']
 /** A call that fails at once takes no longer than this. */
 const PROMPT_MS = 100
 
-function hasFinding({ node }: AppProcess, code: string): boolean {
+/** Returns whether a process has a finding with a code. */
+export function hasFinding({ node }: AppProcess, code: string): boolean {
   return node.findings().some((finding) => finding.code === code)
 }
 

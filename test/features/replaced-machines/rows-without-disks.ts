@@ -8,32 +8,35 @@ import { describeProcess, type Trial } from './trial.ts'
 import { KEYS } from './workload.ts'
 
 /** After this time, a lease has ended, and the members have declared a silent one failed. */
-const VERDICT_MS = 10 * SECOND
+export const VERDICT_MS = 10 * SECOND
 /** The longest time that a platform takes to replace a machine: a Kubernetes eviction. */
 const REPLACEMENT_MS = 7 * MINUTE
 /** The silence after which a machine is given up, with some time to agree on that. */
-const GIVEN_UP_MS = MINUTE + 15 * SECOND
+export const GIVEN_UP_MS = MINUTE + 15 * SECOND
 
-const ON_EACH_CLUSTER: readonly Variant[] = [
+/** One variant for each platform with several hosts. */
+export const ON_EACH_CLUSTER: readonly Variant[] = [
   ['Deployment', 'container'],
   ['Swarm', 'none'],
   ['autoscaling group', 'none', { replacesUnready: true }],
 ]
-const AGES = ['older', 'younger'] as const
+/** Which of two machines a fault hits. */
+export const AGES = ['older', 'younger'] as const
 
 /** Returns one of two replicas, and then the other. */
-async function launchPair(trial: Trial, age: (typeof AGES)[number]): Promise<[AppProcess, AppProcess]> {
+export async function launchPair(trial: Trial, age: (typeof AGES)[number]): Promise<[AppProcess, AppProcess]> {
   const pair = await trial.launch()
   trial.mustKeep(KEYS)
   return (age === 'older' ? pair : pair.toReversed()) as [AppProcess, AppProcess]
 }
 
-function vanish(trial: Trial, victims: readonly AppProcess[]): void {
+/** Turns the hosts of some processes off for good. */
+export function vanish(trial: Trial, victims: readonly AppProcess[]): void {
   for (const host of hostsOf(victims)) trial.datacenter.cutPower(host, 'lost')
 }
 
 /** Waits until the platform runs some number of processes again. */
-async function awaitReplacements(trial: Trial, count: number): Promise<void> {
+export async function awaitReplacements(trial: Trial, count: number): Promise<void> {
   await trial.until(() => trial.processes.length >= count, REPLACEMENT_MS)
 }
 

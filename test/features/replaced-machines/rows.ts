@@ -1,12 +1,13 @@
 import type { Setup } from '../../simulation/platforms/index.ts'
 import { ROWS_OF_EVERY_CLUSTER } from './rows-of-every-cluster.ts'
+import { ROWS_WITH_A_RECORD } from './rows-with-a-record.ts'
 import { ROWS_WITHOUT_DISKS } from './rows-without-disks.ts'
 import { describeSetup, type Outcome, runScript, type Script } from './run.ts'
 import { Trial } from './trial.ts'
 
 /** Every row in each of its setups, by title. */
 export const ROWS: ReadonlyMap<string, { readonly setup: Setup; readonly script: Script }> = new Map(
-  [...ROWS_WITHOUT_DISKS, ...ROWS_OF_EVERY_CLUSTER].flatMap(({ situation, setups, script }) =>
+  [...ROWS_WITHOUT_DISKS, ...ROWS_OF_EVERY_CLUSTER, ...ROWS_WITH_A_RECORD].flatMap(({ situation, setups, script }) =>
     setups.map((setup) => [`${situation} (${describeSetup(setup)})`, { setup, script }] as const),
   ),
 )

@@ -52,8 +52,8 @@ export async function runScript(trial: Trial, script: Script): Promise<Outcome> 
 }
 
 /** Plays the random schedule of a seed. */
-export function runSeed(seed: number): Promise<Outcome> {
-  const { setup, faults } = scheduleOf(seed)
+export function runSeed(seed: number, hasRecord = false): Promise<Outcome> {
+  const { setup, faults } = scheduleOf(seed, hasRecord)
   return runScript(new Trial(seed, setup), async (trial) => {
     await trial.launch()
     await playFaults(trial, faults)
@@ -61,6 +61,6 @@ export function runSeed(seed: number): Promise<Outcome> {
 }
 
 /** Returns a setup in words. */
-export function describeSetup({ platform, storage, replicas }: Setup): string {
-  return `${platform} of ${replicas}, storage ${storage}`
+export function describeSetup({ platform, storage, replicas, hasRecord }: Setup): string {
+  return `${platform} of ${replicas}, storage ${storage}${hasRecord === true ? ', with a record' : ''}`
 }

@@ -44,6 +44,13 @@ const ON_MANY_HOSTS: readonly FaultKind[] = [
   'partition',
   'broken link',
 ]
+const OF_THE_RECORD: readonly FaultKind[] = [
+  'record outage',
+  'record slow',
+  'record unreachable from one side',
+  'record loses replies',
+  'record rolled back',
+]
 /** The durations surround the limits of hearsay and of the platforms. The long ones are rare, because they cost CPU time. */
 const DURATIONS_S = [2, 4, 6, 8, 12, 20, 30, 45, 58, 65, 90, 120]
 const LONG_DURATION = { seconds: 400, oneIn: 16 } as const
@@ -59,10 +66,33 @@ export function faultKindsOn({ platform, storage }: Pick<Setup, 'platform' | 'st
 }
 
 /** Returns the schedule of a seed. It depends on nothing else. */
-export function scheduleOf(seed: number): Schedule {
+export function scheduleOf(seed: number, hasRecord = false): Schedule {
+  const { setup, faults } = siteScheduleOf(seed)
+  if (!hasRecord) return { setup, faults }
+  const all = [...faults, ...recordFaultsOf(seed, faults)].sort((a, b) => a.atMs - b.atMs)
+  return { setup: { ...setup, hasRecord }, faults: all }
+}
+
+/** Returns up to two faults of the record. Each begins shortly before or after one of the site. */
+function recordFaultsOf(seed: number, others: readonly Fault[]): Fault[] {
+  const random = randomStream(seed, 'record schedule')
+  return Array.from({ length: randomInt(random, 3) }, () => ({
+    kind: pick(OF_THE_RECORD, random),
+    atMs: pick(others, random).atMs + pick([-1, 1], random) * varied(pick(GAPS_S, random), random),
+    durationMs: varied(pick(DURATIONS_S, random), random),
+    ranks: [randomInt(random, 60)],
+    replicas: 1 + randomInt(random, 6),
+  }))
+}
+
+function varied(seconds: number, random: () => number): number {
+  return Math.round(seconds * SECOND * (0.85 + randomInt(random, 300) / 1000))
+}
+
+function siteScheduleOf(seed: number): Schedule {
   const random = randomStream(seed, 'schedule')
   const isHeads = (): boolean => randomInt(random, 2) === 0
-  const vary = (seconds: number): number => Math.round(seconds * SECOND * (0.85 + randomInt(random, 300) / 1000))
+  const vary = (seconds: number): number => varied(seconds, random)
   const [platform, storage] = VARIANTS[(seed + VARIANTS.length - 1) % VARIANTS.length] as (typeof VARIANTS)[number]
   const setup: Setup = {
     platform,

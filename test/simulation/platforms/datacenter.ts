@@ -4,6 +4,7 @@ import { randomStream } from '../whole-node/plan.ts'
 import type { AppProcess } from './app-process.ts'
 import { areConnected, type Host, type Partition } from './host.ts'
 import { Instance } from './instance.ts'
+import { RecordService } from './record-service.ts'
 
 /** The availability zones. */
 export const ZONES: readonly string[] = ['zone-a', 'zone-b', 'zone-c']
@@ -14,6 +15,9 @@ export class Datacenter {
   /** Varies the platform's timing. */
   readonly random: () => number
   readonly hosts: Host[] = []
+  readonly database: RecordService
+  /** Whether the processes that start from now on have the option `witness`. */
+  usesRecord = false
   /** Every process that has ever started, oldest first. */
   readonly processes: AppProcess[] = []
   /** Every partition that has ever begun. */
@@ -30,6 +34,7 @@ export class Datacenter {
 
   constructor(seed: number) {
     this.net = virtualNetwork({ seed, trace: 'off' })
+    this.database = new RecordService(this.net, randomStream(seed, 'record'))
     this.random = randomStream(seed, 'platform')
     this.net.simulation.network.addRule((from, to) => (this.#passes(from, to) ? 'pass' : 'drop'))
   }

@@ -5,6 +5,7 @@ import { shardedMap, witness } from '../../../packages/hearsay/src/plugins.ts'
 import { SECOND } from '../whole-node/plan.ts'
 import { AppProcess, type AppNode, type Environment, type Kernel, type Place } from './app-process.ts'
 import type { Host } from './host.ts'
+import type { RecordService } from './record-service.ts'
 
 /** How long a resolver waits for a name server that does not answer. */
 const DNS_TIMEOUT_MS = 5 * SECOND
@@ -13,6 +14,8 @@ const DNS_TIMEOUT_MS = 5 * SECOND
 export interface Surroundings extends Kernel {
   readonly isDnsDown: boolean
   readonly processes: AppProcess[]
+  readonly database: RecordService
+  readonly usesRecord: boolean
 }
 
 /** An address with a host name: a pod, a container or a machine. It runs one process at a time. */
@@ -44,11 +47,13 @@ export class Instance implements Place {
   /** Starts the application. */
   async start(environment: Environment): Promise<AppProcess> {
     const { join, zone, disk, isWitness = false } = environment
+    const client = this.#datacenter.database.connect(this.host)
     const node = await this.#datacenter.net.restart(this.#placeholder, {
       name: this.name,
       zone,
       join,
-      plugins: [isWitness ? witness() : shardedMap(), this.#resolver(environment)],
+      plugins: [isWitness ? witness() : shardedMap(), this.#resolver(environment), client.plugin],
+      ...(this.#datacenter.usesRecord ? { witness: client.record } : {}),
       ...(disk === undefined ? { dataDir: undefined } : { dataDir: '/data', disk }),
     })
     this.process = new AppProcess(this.#datacenter, this, node as unknown as AppNode, environment)

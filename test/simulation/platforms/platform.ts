@@ -25,6 +25,8 @@ export interface Spec {
   readonly deletesLostNodes?: boolean
   /** An autoscaling group: whether it replaces the machines that fail the load balancer's check. Default: false. */
   readonly replacesUnready?: boolean
+  /** Whether the application has a record as its witness. Default: false. */
+  readonly hasRecord?: boolean
 }
 
 /** A system that keeps some replicas of the application running. */
@@ -42,6 +44,7 @@ export abstract class Platform {
     this.datacenter = datacenter
     this.spec = spec
     this.replicas = spec.replicas
+    datacenter.usesRecord = spec.hasRecord === true
   }
 
   /** Whether the desired number of replicas runs the desired version, and the platform plans no further change. */

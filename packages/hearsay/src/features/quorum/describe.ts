@@ -3,33 +3,44 @@ import type { Finding } from '../../transport/ports.ts'
 import type { QuorumVoter } from './api.ts'
 import { isDiskless } from './protocol/machine-records.ts'
 import type { QuorumLayer } from './protocol/quorum-layer.ts'
-import { isMajority, type Machine, type Roster, STORAGES, tieBreakerOf } from './protocol/roster.ts'
+import { isMajority, isRecord, type Machine, type Roster, tieBreakerOf } from './protocol/roster.ts'
 
 /** Explains the command that gives missing machines up. */
 export const TAKE_OVER = 'run "hearsay take-over" or call node.quorum.takeOver()'
-/** Explains the command that adds a third voter. */
-export const ADD_WITNESS = 'start "hearsay witness" on a third machine'
+/** Explains how to add a third voter. */
+export const ADD_WITNESS =
+  'set the option witness, or HEARSAY_WITNESS, to "kubernetes" or a PostgreSQL URL, or start "hearsay witness" on a third machine'
 
 /** Why a node has no quorum, and what to do. */
 export type Problem = Pick<Finding, 'code' | 'message' | 'advice'>
 
 /** Describes the voters. @param own - The machine of this node. */
 export function describeVoters(
-  { ledger, peers }: QuorumLayer,
+  { ledger, peers, record }: QuorumLayer,
   own: Machine | undefined,
   roster: Roster = ledger.roster,
 ): QuorumVoter[] {
   const { voters } = roster
-  const live = new Set(voters.flatMap(({ id }) => (id === own?.id || peers.on(id).length > 0 ? id : [])))
+  // A node that has had no need to ask the record itself goes by the word of its peers.
+  const usesRecord = (id: number): boolean =>
+    record?.usableId === undefined ? peers.known.some(({ status }) => status.record === id) : record.usableId === id
+  const isLive = (voter: Machine): boolean =>
+    isRecord(voter) ? usesRecord(voter.id) : voter.id === own?.id || peers.on(voter.id).length > 0
+  const live = new Set(voters.filter(isLive).map(({ id }) => id))
   return voters.map((voter) => {
     const { name, host } = voter.id === own?.id ? own : (peers.on(voter.id)[0]?.status.machine ?? voter)
     const breaksTies = voter === tieBreakerOf(roster)
     const rest = new Set([...live].filter((id) => id !== voter.id))
     const hasQuorumLeft = isMajority(roster, rest) || rest.has(tieBreakerOf(roster)?.id ?? -1)
     const isCritical = live.has(voter.id) && !hasQuorumLeft
-    const isRecord = voter.storage === STORAGES.record
-    return { name, host, isLive: live.has(voter.id), isWitness: voter.isWitness, isRecord, breaksTies, isCritical }
+    const { isWitness } = voter
+    return { name, host, isLive: live.has(voter.id), isWitness, isRecord: isRecord(voter), breaksTies, isCritical }
   })
+}
+
+/** Describes the machines of a roster that a node does not reach. @param own - Its machine. */
+export function describeMissingMachines(layer: QuorumLayer, own: Machine, roster: Roster): QuorumVoter[] {
+  return describeVoters(layer, own, roster).filter((voter) => !voter.isLive && !voter.isRecord)
 }
 
 /** Explains why a node does not reach a quorum of some voters. @param own - Its machine. */
@@ -38,9 +49,11 @@ export function describeMissing(layer: QuorumLayer, voters: readonly QuorumVoter
   const unreached = missing.length > 0 ? missing : voters.filter(({ name }) => name !== own.name)
   const liveNames = new Set([own.name, ...layer.peers.heard.map(({ status }) => status.machine.name)])
   const isReplaced = (name: string): boolean => missing.length > 0 && liveNames.has(name)
-  const names = listNames(
-    unreached.map(({ name, host }) => `${isReplaced(name) ? 'the former data directory of ' : ''}${name} (${host})`),
-  )
+  const nameOf = (voter: QuorumVoter): string =>
+    voter.isRecord
+      ? `the record ${voter.name}`
+      : `${isReplaced(voter.name) ? 'the former data directory of ' : ''}${voter.name} (${voter.host})`
+  const names = listNames(unreached.map(nameOf))
   if (names === '')
     return { code: 'ERR_NO_QUORUM', message: 'this node cannot store its vote', advice: 'repair its disk' }
   const cause = layer.grounds.hasCurrentCopies ? '' : ', which may have newer data'
@@ -59,9 +72,10 @@ export function describeMissing(layer: QuorumLayer, voters: readonly QuorumVoter
 }
 
 /** Says what the node waits for, if replacements can take the missing voters' place. */
-function describeRegrowth({ ledger, attendance, regrowth, grounds }: QuorumLayer): string[] {
+function describeRegrowth({ ledger, attendance, regrowth, grounds, record }: QuorumLayer): string[] {
+  if (record !== undefined && record.servingElsewhere.length > 0) return ['the record shows that they serve']
   const { present } = attendance
-  const missing = ledger.voters.filter(({ id }) => !present.has(id))
+  const missing = ledger.voters.filter((voter) => !isRecord(voter) && !present.has(voter.id))
   const disks = missing.filter((voter) => !isDiskless(voter))
   if (missing.length === 0 || disks.some(({ id }) => ledger.machines.get(id)?.isListed !== true)) return []
   const { lackingMachines } = regrowth
@@ -77,7 +91,8 @@ function describeRegrowth({ ledger, attendance, regrowth, grounds }: QuorumLayer
 }
 
 /** Returns whether a cluster has a witness, whether or not that votes or runs now. */
-export function hasWitness({ ledger, attendance }: QuorumLayer): boolean {
+export function hasWitness({ ledger, attendance, record }: QuorumLayer): boolean {
+  if (record !== undefined) return true
   const isRecorded = ledger.machines.remaining.some(({ witness }) => witness !== '')
   return isRecorded || attendance.processes.some(({ machine }) => machine.isWitness)
 }

@@ -55,8 +55,9 @@ export class Unheard {
   /**
    * Returns whether the live machines have replaced the unheard ones: they have no disks, have waited as long as for any
    * silent machine, and are more. A platform keeps listing the containers of a dead host, so those never answer.
+   * @param hasClaim - Whether the record shows that the silent ones no longer serve. Their number then does not matter.
    */
-  areReplaced(own: Machine): boolean {
+  areReplaced(own: Machine, hasClaim: boolean): boolean {
     const { membership } = this.#context
     const { processes, serving } = this.#layer.attendance
     const seeds = membership.seeding.silent()
@@ -64,7 +65,7 @@ export class Unheard {
     const areDiskless = [own, ...processes.map(({ machine }) => machine)].every(isDiskless)
     if (!this.#hasWaited || mayBeRunning || !areDiskless) return false
     const silent = new Set([...seeds, ...this.#silent.map(({ peer }) => membership.addressOf(peer))])
-    return serving.size > silent.size
+    return hasClaim || serving.size > silent.size
   }
 
   get #hasWaited(): boolean {

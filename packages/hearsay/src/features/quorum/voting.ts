@@ -15,6 +15,7 @@ import {
   describeFork,
   describeLockedOut,
   describeMissing,
+  describeMissingMachines,
   describeMissingWitnesses,
   describeOtherVersions,
   describeRival,
@@ -33,16 +34,19 @@ import { MAX_LEASE_MS } from './protocol/holders.ts'
 import { isDiskless } from './protocol/machine-records.ts'
 import { QUORUM_PROTOCOL, type QuorumEvent, ROLES, UNFITNESS } from './protocol/messages.ts'
 import { type OwnStatus, QuorumLayer } from './protocol/quorum-layer.ts'
+import type { RecordVoter } from './protocol/record-voter.ts'
 import type { Need } from './protocol/requester.ts'
 import { discardsCopies, type Machine, tieBreakerOf } from './protocol/roster.ts'
+import { RecordClient } from './record-client.ts'
+import { RecordReport } from './record-report.ts'
 import { SoleVote } from './sole-vote.ts'
 import { Unheard } from './unheard.ts'
 
 /**
  * The longest that a leaving node waits: to hand its machine's vote over, for a change that has begun and needs the failure
- * detector's verdict, and for the peers to hear that it has left.
+ * detector's verdict, for each of two exchanges with the record, and for the peers to hear that it has left.
  */
-const DEPARTURE = { handoverMs: 2000, verdictMs: 10_000, goodbyeMs: 300 } as const
+const DEPARTURE = { handoverMs: 2000, verdictMs: 10_000, recordMs: 1000, goodbyeMs: 300 } as const
 
 /** This node's part in the quorum. The members that are not part of {@link Quorum} are for rings and maps. */
 export class Voting implements Quorum, QuorumLease, ViewRegister {
@@ -54,6 +58,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
   readonly #listing: Listing
   readonly #unheard: Unheard
   readonly #outage: Outage
+  readonly #record: RecordReport | undefined
   readonly #waiters: Waiters
   readonly #listeners: (() => void)[] = []
   readonly #explainRoster: ReturnType<typeof explainRosters>
@@ -86,31 +91,38 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
       context,
       () => this.#layer.attendance.longestListedSilenceMs >= GIVE_UP_MS.disk - 2 * OUTAGE_MS,
     )
+    const client = settings.witness && new RecordClient(context, settings.witness)
     this.#mounted = context.mount(
       QUORUM_PROTOCOL,
       (env, peers) =>
-        new QuorumLayer(env, peers, {
-          instance: Number.parseInt(node.instance, 16),
-          renewMs,
-          leaseMs: this.#leaseLeftMs + renewMs,
-          elapsed: () => host.elapsed(),
-          wallClock: () => host.wallClock(),
-          hasExited: (other) => liveness.hasExited(other),
-          suspectedMs: (other) => liveness.silentMs(other),
-          onHeard: (peer, other) => liveness.onHeard(peer, other),
-          isWatched: (peer) => liveness.isWatched(peer),
-          isAlone: () => swim.layer.liveCount === 1,
-          hasHeardAll: () => this.#hasHeardAll,
-          mayFound: () => this.#mayFound,
-          awaitsSeeds: () => this.#unheard.awaitsSeeds,
-          usedSeconds: () => this.#attachment.usedSeconds,
-          isListed: () => this.#listing.isListed,
-          isOnlyLiveListed: () => this.#listing.isOnlyLive,
-          isOnlyWitness: () => this.#witness === 'only',
-          isRemoved: (name) => serf.layer.isPruned(name),
-        }),
+        new QuorumLayer(
+          env,
+          peers,
+          {
+            instance: Number.parseInt(node.instance, 16),
+            renewMs,
+            leaseMs: this.#leaseLeftMs + renewMs,
+            elapsed: () => host.elapsed(),
+            wallClock: () => host.wallClock(),
+            hasExited: (other) => liveness.hasExited(other),
+            suspectedMs: (other) => liveness.silentMs(other),
+            onHeard: (peer, other) => liveness.onHeard(peer, other),
+            isWatched: (peer) => liveness.isWatched(peer),
+            isAlone: () => swim.layer.liveCount === 1,
+            hasHeardAll: () => this.#hasHeardAll,
+            mayFound: (hasClaim) => this.#mayFound(hasClaim),
+            awaitsSeeds: () => this.#unheard.awaitsSeeds,
+            usedSeconds: () => this.#attachment.usedSeconds,
+            isListed: () => this.#listing.isListed,
+            isOnlyLiveListed: () => this.#listing.isOnlyLive,
+            isOnlyWitness: () => this.#witness === 'only',
+            isRemoved: (name) => serf.layer.isPruned(name),
+          },
+          client,
+        ),
     )
     this.#layer = this.#mounted.layer
+    this.#record = client && new RecordReport(context, client, this.#layer.record as RecordVoter)
     this.gaps = new LeaseGaps(this.#layer)
     this.#attachment = new Attachment(context, this.#layer, {
       attach: (files, stored) => {
@@ -225,6 +237,8 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     const { voters } = this.status()
     if (incompatible.length > 0) return describeOtherVersions(incompatible)
     if (voters.length > 0) return describeMissing(this.#layer, voters, this.#machine)
+    const veto = this.#record?.veto
+    if (veto !== undefined) return veto
     const unheard = this.#unheard.list(this.#machine)
     if (unheard.length > 0 && this.#hasJoined) return describeUnheard(unheard)
     if (this.#unheard.vetoers.length > 0) return describeVetoers(this.#unheard.vetoers)
@@ -237,7 +251,11 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
 
   status(): QuorumState {
     const own = this.#role === ROLES.client ? undefined : this.#machine
-    return { hasQuorum: this.#role === ROLES.idle || this.hasQuorum, voters: describeVoters(this.#layer, own) }
+    const hasQuorum = this.#role === ROLES.idle || this.hasQuorum
+    const voters = describeVoters(this.#layer, own)
+    if (this.#record === undefined) return { hasQuorum, voters }
+    const record = this.#record.status
+    return { hasQuorum, voters: voters.map((one) => (one.isRecord ? { ...one, name: record.name } : one)), record }
   }
 
   async takeOver(options: WaitOptions = {}): Promise<{ readonly missing: readonly QuorumVoter[] }> {
@@ -252,7 +270,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     this.#update()
     try {
       if (await this.#waiters.wait(() => proposer.order === undefined && this.term > 0, { signal, timeoutMs }))
-        return { missing: describeVoters(this.#layer, this.#machine, before).filter(({ isLive }) => !isLive) }
+        return { missing: describeMissingMachines(this.#layer, this.#machine, before) }
     } finally {
       proposer.order = undefined
     }
@@ -287,7 +305,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
         this.#attachment.state === 'open' && this.#unfitness === UNFITNESS.none && this.#need === 'lease'
       const hasServedOldCopy = soleVote.onChange(this.machine) && isServing
       if (!discardsCopies(earlier, last) && !hasServedOldCopy) return
-      const missing = describeVoters(this.#layer, this.#machine, earlier).filter(({ isLive }) => !isLive)
+      const missing = describeMissingMachines(this.#layer, this.#machine, earlier)
       listener(missing.map(({ name }) => name))
     })
   }
@@ -361,6 +379,13 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     this.#setUnfitness(UNFITNESS.gone)
     await wait(isFree, DEPARTURE.handoverMs)
     if (ledger.promised.number > 0) await wait(isFree, DEPARTURE.verdictMs)
+    const { record } = this.#layer
+    const isRecordIdle = (): boolean => record?.isBusy !== true
+    if (record !== undefined && !hasHeir()) {
+      await wait(isRecordIdle, DEPARTURE.recordMs)
+      if (isRecordIdle()) record.clear()
+      await wait(isRecordIdle, DEPARTURE.recordMs)
+    }
     if (this.#context.node.isClosed) return
     this.retire(isBusy)
     await wait(() => this.#layer.isHeard, DEPARTURE.goodbyeMs)
@@ -370,9 +395,9 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     return findMissedMember(this.#layer, this.#machine, this.#context.host.wallClock())
   }
 
-  get #mayFound(): boolean {
+  #mayFound(hasClaim: boolean): boolean {
     if (this.#hasHeardAll && this.#unheard.vetoers.length === 0) return true
-    return this.#hasJoined && this.#unheard.areReplaced(this.#machine)
+    return this.#hasJoined && this.#unheard.areReplaced(this.#machine, hasClaim)
   }
 
   get #hasHeardAll(): boolean {
@@ -398,6 +423,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
       ...(this.isCutOff ? [this.problem] : []),
       ...(forked.length > 0 ? [describeFork(forked)] : []),
       ...(witnesses.length > 0 ? [describeMissingWitnesses(witnesses)] : []),
+      ...(this.#record?.findings ?? []),
     ]
   }
 
@@ -500,6 +526,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     if (this.#witness !== 'no' && this.#role < ROLES.witness) this.#update()
     ledger.markExited(({ machine, hasDisk }) => !hasDisk && ledger.holders.hasExited(machine))
     this.#watchQuorum()
+    this.#record?.onChange()
     this.#explainRoster(this.#role === ROLES.member ? this.#machine : undefined)
     if (this.#hasJoined) this.#attachment.check()
     this.#notify()

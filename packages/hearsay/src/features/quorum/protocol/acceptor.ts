@@ -5,7 +5,8 @@ import type { LedgerState, Vote } from './messages.ts'
 const TIMEOUTS = { answerMs: 500, sickMs: 3000 } as const
 /** The most answers that wait for a disk that hangs. */
 const MAX_WAITING = 256
-const STORED: Vote = { isDurable: true, siblings: [] }
+/** The vote of a machine that has stored a round. */
+export const STORED: Vote = { isDurable: true, siblings: [] }
 
 /** The ledgers of a machine's processes, in its data directory. */
 export interface VoteStore {

@@ -2,7 +2,7 @@ import { OUTAGE_MS } from '../../../core/outage.ts'
 import type { QuorumContext } from './context.ts'
 import { isDiskless, type MachineRecord, PRESENCES } from './machine-records.ts'
 import { type Description, ROLES, UNFITNESS } from './messages.ts'
-import { type Machine, STORAGES } from './roster.ts'
+import { isRecord, type Machine, STORAGES } from './roster.ts'
 
 /** How long a machine must be silent before it can be given up, in milliseconds. */
 export const GIVE_UP_MS: { readonly diskless: number; readonly disk: number } = {
@@ -31,8 +31,21 @@ export class Attendance {
     return all.filter(({ role }) => role !== ROLES.client)
   }
 
+  /** The machines of this group, and the record if this process can use it. */
   get present(): Set<number> {
-    return new Set(this.processes.map(({ machine }) => machine.id))
+    const present = new Set(this.processes.map(({ machine }) => machine.id))
+    const { record = 0 } = this.#context.self()
+    return record === 0 ? present : present.add(record)
+  }
+
+  /** For each machine with a process that knows it: the id of the record that all such processes can use, or 0. */
+  get records(): Map<number, number> {
+    const records = new Map<number, number>()
+    for (const { machine, role, record } of this.processes) {
+      if (role !== ROLES.member || record === undefined) continue
+      records.set(machine.id, (records.get(machine.id) ?? record) === record ? record : 0)
+    }
+    return records
   }
 
   /** The present machines that want to serve, and are not leaving. */
@@ -98,7 +111,7 @@ export class Attendance {
   hasVanished(machine: Stored): boolean {
     const { ledger, owner } = this.#context
     const silentMs = ledger.silences.of(machine.id) ?? 0
-    if (isDiskless(machine)) return silentMs >= GIVE_UP_MS.diskless
+    if (isDiskless(machine) || isRecord(machine)) return silentMs >= GIVE_UP_MS.diskless
     const wasListed = ledger.machines.get(machine.id)?.isListed === true
     return silentMs >= GIVE_UP_MS.disk && wasListed && owner.isOnlyLiveListed()
   }

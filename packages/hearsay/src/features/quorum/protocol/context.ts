@@ -25,8 +25,11 @@ export interface QuorumOwner {
   isAlone(): boolean
   /** Returns whether no cluster can be hiding among the seeds, or among the silent members. */
   hasHeardAll(): boolean
-  /** Returns whether the live members may found a cluster: they have heard all, or have replaced the silent ones. */
-  mayFound(): boolean
+  /**
+   * Returns whether the live members may found a cluster: they have heard all, or have replaced the silent ones.
+   * @param hasClaim - Whether the record shows that the silent ones no longer serve.
+   */
+  mayFound(hasClaim: boolean): boolean
   /** Returns whether this process waits for a seed that may hide a cluster. */
   awaitsSeeds(): boolean
   /** Returns for how long this process's data directory has been in use. */

@@ -2,8 +2,9 @@ import type { Attendance } from './attendance.ts'
 import type { QuorumContext } from './context.ts'
 import type { Lease } from './lease.ts'
 import { isDiskless, PRESENCES } from './machine-records.ts'
+import type { RecordVoter } from './record-voter.ts'
 import type { Regrowth } from './regrowth.ts'
-import { isMajority, type Roster, STORAGES, tieBreakerOf, type Voter } from './roster.ts'
+import { isMajority, isRecord, type Roster, STORAGES, tieBreakerOf, type Voter } from './roster.ts'
 
 /**
  * The right to change the roster. With any but `quorum`, all live members must agree.
@@ -25,12 +26,20 @@ export class Grounds {
   readonly #lease: Lease
   readonly #attendance: Attendance
   readonly #regrowth: Regrowth
+  readonly #record: RecordVoter | undefined
 
-  constructor(context: QuorumContext, lease: Lease, attendance: Attendance, regrowth: Regrowth) {
+  constructor(
+    context: QuorumContext,
+    lease: Lease,
+    attendance: Attendance,
+    regrowth: Regrowth,
+    record: RecordVoter | undefined,
+  ) {
     this.#context = context
     this.#lease = lease
     this.#attendance = attendance
     this.#regrowth = regrowth
+    this.#record = record
   }
 
   /** Whether this process may count its own machine as a quorum, because the other voter knows of the process. */
@@ -55,15 +64,22 @@ export class Grounds {
 
   /**
    * Returns whether some machines are more than half of the voters. A container that has restarted counts only beside all
-   * other voters, because one of them may have seen it exit, and have gone on without a majority.
+   * other machines that vote, because one of them may have seen it exit, and have gone on without a majority.
    */
   isMajority(machines: ReadonlySet<number>): boolean {
     const { roster } = this.#context.ledger
     if (!isMajority(roster, machines)) return false
     const containers = roster.voters.filter(({ storage }) => storage === STORAGES.container)
-    if (containers.length === 0 || roster.voters.every(({ id }) => machines.has(id))) return true
+    if (containers.length === 0 || roster.voters.every((one) => isRecord(one) || machines.has(one.id))) return true
     const resumed = new Set(containers.map(({ id }) => id)).intersection(this.#attendance.restarted)
     return isMajority(roster, machines.difference(resumed))
+  }
+
+  /** Returns the record, if it votes, and some machines are a majority only together with it. */
+  decisiveRecord(machines: ReadonlySet<number>): Voter | undefined {
+    const record = this.#context.ledger.roster.voters.find(isRecord)
+    if (record === undefined || this.isMajority(machines)) return undefined
+    return this.isMajority(new Set(machines).add(record.id)) ? record : undefined
   }
 
   /** Returns whether some machines can grant a lease. */
@@ -76,19 +92,38 @@ export class Grounds {
   authorityOf(machines: ReadonlySet<number>, order: Order | undefined, hasBegun: boolean): Authority | undefined {
     const { owner, ledger } = this.#context
     const attendance = this.#attendance
-    if (ledger.roster.id === 0) return order !== undefined || owner.mayFound() ? 'founding' : undefined
+    if (ledger.roster.id === 0) return order !== undefined || this.#mayFound ? 'founding' : undefined
     if (order === 'take over') return 'operator'
     if (this.isMajority(machines) || this.#mayGoOnAlone(machines, hasBegun)) return 'quorum'
 
-    const missing = ledger.voters.filter(({ id }) => !machines.has(id))
+    const missing = ledger.voters.filter((voter) => !isRecord(voter) && !machines.has(voter.id))
     const running = missing.filter((voter) => !attendance.hasExited(voter))
     if (!running.every((voter) => attendance.hasVanished(voter))) return undefined
     const mayHaveServed = this.#mayHaveServed(machines)
+    if (this.#isServedElsewhere || this.#awaitsRecord(machines, mayHaveServed)) return undefined
     // Voters that have served may have passed their votes on before they exited, or may return with the latest keys.
     const isFinal = (): boolean => owner.hasHeardAll() && !missing.some((voter) => attendance.mayRestart(voter))
     const hasNoRival = running.length === 0 && (!mayHaveServed || isFinal())
     if (!hasNoRival && !this.#hasRegrown(missing)) return undefined
     return mayHaveServed ? 'loss' : 'succession'
+  }
+
+  get #mayFound(): boolean {
+    const record = this.#record
+    if (record?.watch.contact === 'pending' || this.#isServedElsewhere) return false
+    return this.#context.owner.mayFound(record?.hasClaim === true)
+  }
+
+  get #isServedElsewhere(): boolean {
+    return this.#record !== undefined && this.#record.servingElsewhere.length > 0
+  }
+
+  /** Returns whether the record's vote would spare a forced change. A missing record is worth a wait only to keep the copies. */
+  #awaitsRecord(machines: ReadonlySet<number>, mayHaveServed: boolean): boolean {
+    const attendance = this.#attendance
+    const record = this.decisiveRecord(machines)
+    if (record === undefined) return false
+    return attendance.present.has(record.id) || (mayHaveServed && !attendance.hasVanished(record))
   }
 
   /** Returns whether the platform has replaced the missing machines, and their silence has lasted. */
@@ -113,19 +148,21 @@ export class Grounds {
     return theirs.length === 0 && this.#lease.state !== 'none'
   }
 
-  /** Returns whether the voters outside a group can have changed keys without it. */
-  #mayHaveServed(group: ReadonlySet<number>): boolean {
-    const { roster, accepted } = this.#context.ledger
+  /** Returns whether the voters outside a group can have changed keys without it. The record is on their side too. */
+  #mayHaveServed(machines: ReadonlySet<number>): boolean {
+    const { roster, accepted, voters } = this.#context.ledger
+    const group = machines.difference(new Set(voters.filter(isRecord).map(({ id }) => id)))
     const unbroken = group.difference(this.#attendance.restarted)
     const canServe = (some: Roster): boolean => {
       const missing = some.voters.filter(({ id }) => !group.has(id))
       const running = new Set(missing.filter((voter) => !this.#hasExitedInTime(voter)).map(({ id }) => id))
-      if (missing.length === 0) return false
+      if (missing.every(isRecord)) return false
       // Without a majority, a group can only go on after the exits of all other voters, or if it is all of them.
       if (some.voters.some(({ id }) => unbroken.has(id)))
         return isMajority(some, running) || running.has(tieBreakerOf(some)?.id ?? -1)
       const canRestart = some.voters.some(({ storage }) => storage === STORAGES.container)
-      return running.size > 0 || (canRestart && this.#lease.state === 'none') || this.#hasSilentMembers
+      const hasRunningMachine = missing.some((voter) => !isRecord(voter) && running.has(voter.id))
+      return hasRunningMachine || (canRestart && this.#lease.state === 'none') || this.#hasSilentMembers
     }
     if (accepted === undefined) return canServe(roster)
     // An interrupted attempt has replaced the proposal on which its own verdict rested.

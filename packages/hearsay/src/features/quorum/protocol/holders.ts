@@ -52,6 +52,15 @@ export class Holders {
     return new Set(active.map(({ holder }) => holder.machine))
   }
 
+  /**
+   * Returns the leases that a reader must still respect, and the evidence about the voters. Any other entry would get
+   * younger with each reader, and never be swept. A lease without an end stays in its directory.
+   */
+  lasting(isVoter: (machine: number) => boolean): Holder[] {
+    const matters = (holder: Holder): boolean => holder.remainingMs > 0 || this.#isEvidence(holder, isVoter)
+    return this.all.filter((holder) => holder.lengthMs !== MAX_LEASE_MS && matters(holder))
+  }
+
   /** Returns how a machine has ended, if all of its known processes have exited. */
   exitOf(machine: number): 'in time' | 'late' | undefined {
     const all = Array.from(this.#known.values(), ({ holder }) => holder).filter((one) => one.machine === machine)

@@ -11,6 +11,16 @@ import type { Silences } from './silences.ts'
 
 const NO_BALLOT: Ballot = { number: 0, digest: 0 }
 
+/** The ledger of a voter that knows nothing. */
+export const EMPTY_LEDGER: LedgerState = {
+  roster: NO_ROSTER,
+  promised: NO_BALLOT,
+  views: [],
+  machines: [],
+  holders: [],
+  silences: [],
+}
+
 /** All that a voter remembers. Merging two ledgers gives the same result in any order. See README.md. */
 export class Ledger {
   roster: Roster = NO_ROSTER
@@ -30,6 +40,11 @@ export class Ledger {
 
   get state(): LedgerState {
     return { ...this.#promises, holders: this.holders.all, silences: this.silences.observed }
+  }
+
+  /** The state for the record, whose readers cannot tell how old it is. */
+  get lastingState(): LedgerState {
+    return { ...this.#promises, holders: this.holders.lasting((machine) => this.mayVote(machine)), silences: [] }
   }
 
   /** A hash of all but the leases and the silences. */

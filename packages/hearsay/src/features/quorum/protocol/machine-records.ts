@@ -92,7 +92,7 @@ export class MachineRecords {
 
 /** Returns whether a machine's votes and keys end with its process or its container. */
 export function isDiskless({ storage }: Pick<MachineRecord, 'storage'>): boolean {
-  return storage !== STORAGES.disk
+  return storage < STORAGES.disk
 }
 
 /** Orders two records of one machine. Of two concurrent changes, the one that gives up less prevails. */

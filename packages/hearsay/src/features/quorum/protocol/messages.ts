@@ -52,6 +52,8 @@ export interface Status {
   readonly isCopy: boolean
   /** Whether it knows no cluster, and waits for a seed that may hide one. No other member founds a cluster then. */
   readonly awaitsSeeds: boolean
+  /** The id of its cluster's record if it can use that, and otherwise 0. It is undefined until it knows which. */
+  readonly record?: number | undefined
 }
 
 /** A status without its version. */
@@ -196,6 +198,7 @@ const EXCHANGE_FIELDS = {
       isStranded: FLAG,
       isCopy: FLAG,
       awaitsSeeds: FLAG,
+      record: optional(UINT),
     }),
   ),
   round: UINT,

@@ -1,13 +1,14 @@
 import { randomFloat } from 'hearsay-common'
 import type { Ballot } from '../../../core/ports.ts'
 import type { Attendance } from './attendance.ts'
+import { type Candidate, chooseVoters } from './choose-voters.ts'
 import type { QuorumContext } from './context.ts'
 import type { Authority, Grounds, Order } from './grounds.ts'
 import { compareBallots, type Ledger } from './ledger.ts'
 import { isDiskless } from './machine-records.ts'
 import { type Description, ROLES, UNFITNESS } from './messages.ts'
 import type { Peer } from './peers.ts'
-import { type Candidate, chooseVoters, CLUSTER_ID, hasVoters, isMajority, type Machine, type Roster } from './roster.ts'
+import { CLUSTER_ID, hasVoters, isMajority, type Machine, type Roster } from './roster.ts'
 import type { Round } from './round.ts'
 
 /** The delay per process that should propose before this one, up to three, and the wait for another process's ballot. */
@@ -96,6 +97,7 @@ export class Proposer {
     const { voters } = ledger.roster
     const now = env.now()
     const candidates = new Map<number, Candidate>()
+    const { records } = this.#advisers.attendance
     const add = ({ machine, role, unfitness: own }: Description, zone: string, isTrusted: boolean): void => {
       const isVoter = voters.some(({ id }) => id === machine.id)
       const unfitness = role === ROLES.idle ? UNFITNESS.gone : own
@@ -103,7 +105,7 @@ export class Proposer {
       const best = candidates.get(machine.id)
       if (best !== undefined && (best.unfitness - unfitness || Number(best.isWitness) - Number(machine.isWitness)) <= 0)
         return
-      candidates.set(machine.id, { ...machine, zone, unfitness })
+      candidates.set(machine.id, { ...machine, zone, unfitness, record: records.get(machine.id) ?? 0 })
     }
     add(this.#context.self(), this.#zone, true)
     for (const { id, status, zone, heardAt, joinedAt } of peers.known) {

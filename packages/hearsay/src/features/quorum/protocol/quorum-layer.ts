@@ -31,6 +31,8 @@ import {
 } from './messages.ts'
 import { type KnownPeer, Peer, Peers } from './peers.ts'
 import { Proposer } from './proposer.ts'
+import type { RecordStore } from './record-content.ts'
+import { RecordVoter } from './record-voter.ts'
 import { Regrowth } from './regrowth.ts'
 import { type Need, Requester } from './requester.ts'
 import { Rivals } from './rivals.ts'
@@ -46,7 +48,7 @@ export interface QuorumMembers {
 /** The fields of a process's status that its node decides. */
 export type OwnStatus = Omit<
   Description,
-  'cluster' | 'branch' | 'hasHadLease' | 'isStranded' | 'isCopy' | 'awaitsSeeds' | 'usedSeconds'
+  'cluster' | 'branch' | 'hasHadLease' | 'isStranded' | 'isCopy' | 'awaitsSeeds' | 'usedSeconds' | 'record'
 >
 
 /**
@@ -72,6 +74,8 @@ export class QuorumLayer implements Layer<QuorumMessage> {
   readonly grounds: Grounds
   readonly proposer: Proposer
   readonly requester: Requester
+  /** Undefined if the node has no record. */
+  readonly record: RecordVoter | undefined
   readonly #env: Env<QuorumMessage, QuorumEvent>
   readonly #owner: QuorumOwner
   readonly #members: QuorumMembers
@@ -89,7 +93,7 @@ export class QuorumLayer implements Layer<QuorumMessage> {
   /** A summary of all that the node can observe, as of the last `change` event. */
   #reported = ''
 
-  constructor(env: Env<QuorumMessage, QuorumEvent>, members: QuorumMembers, owner: QuorumOwner) {
+  constructor(env: Env<QuorumMessage, QuorumEvent>, members: QuorumMembers, owner: QuorumOwner, record?: RecordStore) {
     const holders = new Holders(
       () => owner.elapsed(),
       (instance) => instance !== owner.instance && owner.hasExited(instance) && !this.peers.isLive(instance),
@@ -108,7 +112,19 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     this.#rivals = new Rivals(context)
     this.attendance = new Attendance(context)
     this.regrowth = new Regrowth(context, this.attendance)
-    this.grounds = new Grounds(context, this.lease, this.attendance, this.regrowth)
+    this.record =
+      record &&
+      new RecordVoter(context, record, {
+        lease: this.lease,
+        attendance: this.attendance,
+        wantsLease: () => this.requester.claim.state === 'wanted',
+        need: () => this.requester.recordNeed,
+        lastRound: () => this.requester.rounds.last,
+        merge: (state) => this.#mergeRecord(state),
+        onVote: (id, round) => this.requester.onRecordVote(id, round),
+        step: () => this.#step(),
+      })
+    this.grounds = new Grounds(context, this.lease, this.attendance, this.regrowth, this.record)
     const advisers = { lease: this.lease, attendance: this.attendance, grounds: this.grounds }
     this.proposer = new Proposer(context, advisers, members.locationOf(env.self).zone)
     this.requester = new Requester(context, {
@@ -120,7 +136,10 @@ export class QuorumLayer implements Layer<QuorumMessage> {
         const request = { ...this.#request(isFull), round: number, lease }
         for (const peer of targets) this.#send(peer, isRenewal ? withoutKnownStatus(request, peer) : request)
       },
-      onDecided: () => this.#greeter.announceRoster(),
+      onDecided: () => {
+        this.#greeter.announceRoster()
+        this.record?.onDecided()
+      },
       step: () => this.#step(),
       wake: () => this.#wakeIfInUse(),
     })
@@ -299,6 +318,7 @@ export class QuorumLayer implements Layer<QuorumMessage> {
       isStranded: this.#rivals.isStranded,
       isCopy: isOpen && this.#rivals.original !== undefined,
       awaitsSeeds: this.ledger.roster.id === 0 && this.#owner.awaitsSeeds(),
+      record: this.record === undefined ? 0 : this.record.usableId,
     }
   }
 
@@ -387,7 +407,15 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     return this.ledger.merge(state)
   }
 
+  /** As after an answer with another ledger, the machines must hear of anything that only the record had. */
+  #mergeRecord(state: LedgerState): void {
+    const { digest } = this.ledger
+    this.ledger.merge(state)
+    if (this.ledger.digest !== digest) this.requester.requireFullRound()
+  }
+
   #forgetCluster(): void {
+    this.record?.watch.distrust()
     this.ledger.clear()
     this.lease.forget()
   }
@@ -437,6 +465,7 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     this.#acceptor.onTick()
     ledger.holders.sweep((machine) => ledger.mayVote(machine))
     lease.expire()
+    this.record?.watch.review()
     this.attendance.updateSilences()
     this.#rivals.setStranded(!this.#hasDisk && this.#isInUse && this.grounds.mayBeOutdated)
     this.#followRival()
@@ -446,10 +475,12 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     if (isActive) requester.advance()
     else lease.release()
     if (isActive && requester.hasNewVote) requester.advance() // a machine without a disk answers at once
+    if (isActive) this.record?.step()
     const greetAt = this.#isInUse ? this.#greet() : Number.POSITIVE_INFINITY
     this.#rememberCluster()
     this.#report()
-    this.#alarm.set(Math.min(greetAt, this.#acceptor.dueAt, isActive ? requester.dueAt : Number.POSITIVE_INFINITY))
+    const roundsAt = Math.min(requester.dueAt, this.record?.dueAt ?? Number.POSITIVE_INFINITY)
+    this.#alarm.set(Math.min(greetAt, this.#acceptor.dueAt, isActive ? roundsAt : Number.POSITIVE_INFINITY))
   }
 
   /** Sends the greetings that are due. Returns when the greeter has work again. */
@@ -493,6 +524,7 @@ export class QuorumLayer implements Layer<QuorumMessage> {
       ledger.machines.remaining.length,
       this.attendance.missingWitnesses,
       this.knowsAllPeers,
+      this.record?.summary,
     ].join(';')
     if (summary !== this.#reported) this.#env.emit({ type: 'change' })
     this.#reported = summary

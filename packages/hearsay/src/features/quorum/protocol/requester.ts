@@ -1,4 +1,4 @@
-import type { Acceptor } from './acceptor.ts'
+import { type Acceptor, STORED } from './acceptor.ts'
 import type { Attendance } from './attendance.ts'
 import { Claim } from './claim.ts'
 import type { QuorumContext } from './context.ts'
@@ -8,6 +8,7 @@ import type { Lease } from './lease.ts'
 import { type Answer, ROLES, type Vote } from './messages.ts'
 import type { KnownPeer, Peer } from './peers.ts'
 import type { Proposer } from './proposer.ts'
+import type { RecordNeed } from './record-voter.ts'
 import { Round } from './round.ts'
 import { Rounds } from './rounds.ts'
 
@@ -69,6 +70,20 @@ export class Requester {
     return Math.min(proposer.dueAt, rounds.renewAt, rounds.retryAt, endsAt)
   }
 
+  /** The record is asked last: if its vote completes a majority, and the machines' answers are overdue or cannot come. */
+  get recordNeed(): RecordNeed {
+    const { env, owner, self } = this.#context
+    const { attendance, grounds, proposer } = this.#layer
+    const { open, answered, unansweredSince } = this.rounds
+    const isDecisive = (round: Round): boolean =>
+      round.number > answered && grounds.decisiveRecord(round.machines(this.#machine)) !== undefined
+    if (!open.some(isDecisive)) return 'none'
+    const machines = attendance.present.difference(new Set([self().record]))
+    const isOverdue = env.now() - unansweredSince >= owner.renewMs / 2
+    if (!isOverdue && grounds.isMajority(machines)) return 'none'
+    return proposer.phase === 'idle' ? 'lease' : 'change'
+  }
+
   setNeed(need: Need): void {
     this.need = need
     if (need === 'lease') this.claim.want()
@@ -120,6 +135,12 @@ export class Requester {
     const machine = peer.status.machine.id
     if (!round.machines(this.#machine).has(machine)) this.#preferred.set(machine, peer.instance)
     this.#onVote(round, peer.instance, machine, vote, state?.holders)
+  }
+
+  /** Counts the record as an answer to all rounds up to a number. */
+  onRecordVote(id: number, last: number): void {
+    const { all } = this.#context.ledger.holders
+    for (const round of this.rounds.open) if (round.number <= last) this.#onVote(round, id, id, STORED, all)
   }
 
   get #machine(): number {

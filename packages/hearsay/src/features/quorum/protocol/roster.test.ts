@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { type Candidate, chooseVoters } from './roster.ts'
+import { type Candidate, chooseVoters } from './choose-voters.ts'
 
 /** `a1` and `a2` share the host `a`. `w` is a witness, and a trailing `!` marks a machine that is leaving. */
 function candidates(text: string): Candidate[] {
@@ -12,6 +12,7 @@ function candidates(text: string): Candidate[] {
     storage: 2,
     createdAt: id,
     isWitness: name.startsWith('w'),
+    record: 0,
     unfitness: name.endsWith('!') ? 2 : 0,
   }))
 }

@@ -1,5 +1,3 @@
-import { isSameMachine } from '../../../core/machine.ts'
-
 /** The most voters. More would only add traffic, because five already survive the loss of two. */
 export const MAX_VOTERS = 5
 
@@ -63,11 +61,9 @@ export interface Roster {
 /** The roster of a node that knows no cluster. */
 export const NO_ROSTER: Roster = { id: 0, number: 0, voters: [], floor: 0, forcedFrom: 0, lostBelow: 0 }
 
-/** A machine that could vote. */
-export interface Candidate extends Machine {
-  readonly zone: string
-  /** How unfit the machine is, such as one that is leaving. Only the fittest vote. */
-  readonly unfitness: number
+/** Returns whether a voter is a record, which only answers, and never acts by itself. */
+export function isRecord({ storage }: Pick<Machine, 'storage'>): boolean {
+  return storage === STORAGES.record
 }
 
 /** Returns whether some machines are more than half of the voters. */
@@ -90,41 +86,9 @@ export function tieBreakerOf({ voters }: Roster): Voter | undefined {
   return voters.length === 2 ? voters.find(({ storage }) => storage === STORAGES.disk) : undefined
 }
 
-/**
- * Returns who should vote, oldest first. The voters are spread over zones and hosts, and their number is odd unless it is
- * two. Witnesses are fewer than half of them. The result is empty if no candidate can hold keys.
- */
-export function chooseVoters(current: readonly Voter[], candidates: readonly Candidate[]): Machine[] {
-  const best = Math.min(...candidates.flatMap(({ isWitness, unfitness }) => (isWitness ? [] : unfitness)))
-  const holders = candidates.filter(({ isWitness, unfitness }) => !isWitness && unfitness === best)
-  const pool = [...holders, ...candidates.filter(({ isWitness, unfitness }) => isWitness && unfitness === 0)]
-  const hosts = pool.filter((one, i) => pool.findIndex((other) => isSameMachine(one, other)) === i).length
-  const room = Math.min(hosts > 2 ? hosts : pool.length, 2 * holders.length - 1, MAX_VOTERS)
-  const size = room === 2 ? 2 : room - 1 + (room % 2)
-  const chosen: Candidate[] = []
-  const rank = (one: Candidate): number[] => [
-    Number(one.isWitness && 2 * (chosen.filter(({ isWitness }) => isWitness).length + 1) > size),
-    chosen.filter((other) => isSameMachine(one, other)).length,
-    chosen.filter(({ zone }) => zone === one.zone).length,
-    Number(!current.some(({ id }) => id === one.id)),
-    Number(one.isWitness),
-    -one.storage,
-  ]
-  const compare = (a: Candidate, b: Candidate): number => {
-    const theirs = rank(b)
-    return rank(a).reduce((order, value, i) => order || value - (theirs[i] as number), 0) || byAge(a, b)
-  }
-  while (chosen.length < size) chosen.push(pool.sort(compare).shift() as Candidate)
-  return chosen.sort(byAge)
-}
-
 /** Returns whether a roster already has these voters. A deploy changes only the names and ports, which does not count. */
 export function hasVoters({ voters }: Roster, machines: readonly Machine[]): boolean {
   const isSame = ({ id, isWitness }: Machine): boolean =>
     voters.some((voter) => voter.id === id && voter.isWitness === isWitness)
   return voters.length === machines.length && machines.every(isSame)
-}
-
-function byAge(a: Machine, b: Machine): number {
-  return a.createdAt - b.createdAt || (a.host === b.host ? a.id - b.id : a.host < b.host ? -1 : 1)
 }

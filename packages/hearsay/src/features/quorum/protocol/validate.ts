@@ -1,5 +1,5 @@
 import { PRESENCES } from './machine-records.ts'
-import type { QuorumMessage } from './messages.ts'
+import type { LedgerState, QuorumMessage } from './messages.ts'
 import { CLUSTER_ID, type Roster } from './roster.ts'
 
 /** Above every number that a forced change can choose, whatever its clock says: 2^52 + 2^34. */
@@ -14,7 +14,12 @@ export function isPlausible({ status, state }: QuorumMessage, wallMs: number): b
   if (status === undefined) return state === undefined
   const { cluster } = status
   if (cluster !== 0 && cluster < CLUSTER_ID.second) return false
-  if (state === undefined) return true
+  return state === undefined || (state.roster.id === cluster && isPlausibleLedger(state, wallMs))
+}
+
+/** Returns whether a process can have had a ledger. */
+export function isPlausibleLedger(state: LedgerState, wallMs: number): boolean {
+  const cluster = state.roster.id
   const limit = BASE_LIMIT + 1000 * Math.max(0, wallMs)
   const isSound = ({ id, number, floor, forcedFrom, lostBelow, takeover }: Roster): boolean =>
     (id === 0 ? number === 0 : id >= CLUSTER_ID.second) &&
@@ -23,7 +28,6 @@ export function isPlausible({ status, state }: QuorumMessage, wallMs: number): b
   const { roster, promised, accepted, views, machines } = state
   const isSuccessor = (next: Roster): boolean => isSound(next) && (cluster === 0 || next.id === cluster)
   return (
-    roster.id === cluster &&
     isSound(roster) &&
     promised.number <= limit &&
     (accepted === undefined || (accepted.ballot.number <= promised.number && isSuccessor(accepted.roster))) &&
