@@ -404,8 +404,8 @@ export interface Codes {
    */
   ERR_NO_SUCH_MEMBER: 'HearsayError' | 'http'
   /**
-   * A witness that has voted is missing, so the loss of one more machine may stop the maps, singletons and rings with state.
-   * Remedy: Start the witness again, or start another. To do without one, run `hearsay remove --prune` with its name.
+   * A witness that has voted is missing, or the witness record cannot be used, so the loss of one more machine may stop the maps, singletons and rings with state.
+   * Remedy: For a record, the message has the cause. Start any other witness again, or start another. To do without one, run `hearsay remove --prune` with its name.
    */
   ERR_NO_WITNESS: 'warning' | 'finding'
   /**

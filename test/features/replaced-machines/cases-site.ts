@@ -1,6 +1,6 @@
 import { parseAddress } from 'hearsay-common'
 import type { PeerId } from '../../../packages/hearsay/src/core/env.ts'
-import type { HearsayNode, Plugin } from '../../../packages/hearsay/src/index.ts'
+import type { HearsayNode, Plugin, WitnessRecord } from '../../../packages/hearsay/src/index.ts'
 import type { Network } from '../../../packages/hearsay/src/host/network.ts'
 import { type ShardedMap, shardedMap, singleton, witness } from '../../../packages/hearsay/src/plugins.ts'
 import { MemoryDisk, type VirtualNetwork, virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
@@ -23,6 +23,12 @@ export interface Machine {
   map: ShardedMap
   /** The number of `loss` events in the current process. */
   losses: number
+}
+
+/** Further options of a site's nodes. */
+export interface SiteOptions {
+  readonly witness?: WitnessRecord | undefined
+  readonly key?: string
 }
 
 /** The outcome of reading all {@link SESSIONS}. */
@@ -48,16 +54,24 @@ export class Site {
   readonly listed: Set<Machine> = new Set()
   /** Returns the answer that one machine gets from DNS. An empty one fails the lookup. */
   lookUp: (asker: Machine) => readonly Machine[] = () => [...this.listed]
+  /** The options of the processes that start from now on. */
+  options: SiteOptions
   readonly #storage: Storage
 
-  private constructor(storage: Storage, seed: number) {
+  private constructor(storage: Storage, seed: number, options: SiteOptions) {
+    this.options = options
     this.net = virtualNetwork({ seed })
     this.#storage = storage
   }
 
   /** Starts some machines, the oldest first, and stores the sessions. @param layout - Their number, or the zone of each. */
-  static async open(storage: Storage, layout: number | readonly string[], seed = 1): Promise<Site> {
-    const site = new Site(storage, seed)
+  static async open(
+    storage: Storage,
+    layout: number | readonly string[],
+    seed = 1,
+    options: SiteOptions = {},
+  ): Promise<Site> {
+    const site = new Site(storage, seed, options)
     const { net, machines } = site
     const zones = typeof layout === 'number' ? Array.from({ length: layout }, () => undefined) : layout
     for (const zone of zones) {
@@ -109,7 +123,15 @@ export class Site {
     const files = this.#storage === 'memory' ? {} : { dataDir: '/data', disk }
     const extras = [this.#resolverOf(machine), ...(role === 'witness' ? [witness()] : [])]
     const plugins = [shardedMap(), singleton(), ...extras] as unknown as Plugins
-    machine.node = await this.net.restart(machine.node, { name, zone, join: JOIN_NAME, plugins, ...files, ...clock })
+    machine.node = await this.net.restart(machine.node, {
+      name,
+      zone,
+      join: JOIN_NAME,
+      plugins,
+      ...files,
+      ...this.options,
+      ...clock,
+    })
     machine.node.on('warning', () => {})
     machine.losses = 0
     if (role === 'witness' || role === 'idle') return

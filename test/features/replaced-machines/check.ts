@@ -12,6 +12,8 @@ import { scheduleOf, VARIANTS } from './schedule.ts'
 
 /** The number of random schedules. The small size has one for each platform. */
 const SEEDS = { small: 5, full: 15 * VARIANTS.length } as const
+/** The same for sites with a record. */
+const RECORD_SEEDS = { small: 2, full: 4 * VARIANTS.length } as const
 /** The step between the rows that run. */
 const ROW_STEPS = { small: 12, full: 1 } as const
 /** The number of random schedules in which a planted bug must show. */
@@ -46,10 +48,18 @@ function selectJobs(size: CheckSize, selection: string | undefined, seed: number
   const titles = [...ROWS.keys()]
   if (selection !== undefined)
     return titles.filter((title) => title.includes(selection)).map((row) => ({ row, seed: seed ?? 1 }))
-  if (seed !== undefined) return [{ seed }]
+  const record = process.env['HEARSAY_RECORD']
+  if (seed !== undefined) return [{ seed, hasRecord: record === 'yes' }]
   const rows = titles.filter((_, i) => i % ROW_STEPS[size] === 0).map((row) => ({ row, seed: 1 }))
-  const length = size === 'full' ? Number(process.env['HEARSAY_SEEDS'] ?? SEEDS.full) : SEEDS.small
-  return [...rows, ...Array.from({ length }, (_, i) => ({ seed: i + 1 }))]
+  const schedules = (hasRecord: boolean, counts: Readonly<Record<CheckSize, number>>): Job[] => {
+    const length = size === 'full' ? Number(process.env['HEARSAY_SEEDS'] ?? counts.full) : counts.small
+    return Array.from({ length }, (_, i) => ({ seed: i + 1, hasRecord }))
+  }
+  return [
+    ...rows,
+    ...(record === 'yes' ? [] : schedules(false, SEEDS)),
+    ...(record === 'no' ? [] : schedules(true, RECORD_SEEDS)),
+  ]
 }
 
 function reportOutcomes(report: Report, outcomes: readonly Outcome[]): void {
@@ -78,10 +88,11 @@ async function findBug(name: string, { verdict }: PlantedBug, pool: Pool, report
   report.expect(false, `the check misses ${name}`)
 }
 
-function describeFailure({ seed, row }: Job, { failures }: Outcome): string {
-  const { setup, faults } = scheduleOf(seed)
+function describeFailure({ seed, row, hasRecord }: Job, { failures }: Outcome): string {
+  const { setup, faults } = scheduleOf(seed, hasRecord)
   const title = row ?? `seed ${seed} (${describeSetup(setup)}: ${faults.map(({ kind }) => kind).join(', ')})`
   const selection = row === undefined ? '' : ` HEARSAY_SCENARIO=${JSON.stringify(row)}`
-  const replay = `replay: HEARSAY_SEED=${seed}${selection} npm run verify -- replaced-machines`
+  const record = hasRecord === true ? ' HEARSAY_RECORD=yes' : ''
+  const replay = `replay: HEARSAY_SEED=${seed}${selection}${record} npm run verify -- replaced-machines`
   return [title, ...failures, replay].join('\n  ')
 }

@@ -26,8 +26,6 @@ export interface RecordConnection {
 export class RecordService {
   /** The time of every request. */
   readonly requests: number[] = []
-  /** The time of every rollback that has undone a write. */
-  readonly rollbacks: number[] = []
   readonly #net: VirtualNetwork
   readonly #random: () => number
   readonly #impairments = new Set<Impairment>()
@@ -51,9 +49,7 @@ export class RecordService {
 
   /** Undoes the writes of the last milliseconds, as a failover to a replica that lags. */
   rollBack(ms: number): void {
-    const kept = this.#history.filter(({ at }) => at < this.#net.now - ms)
-    if (kept.length < this.#history.length) this.rollbacks.push(this.#net.now)
-    this.#history = kept
+    this.#history = this.#history.filter(({ at }) => at < this.#net.now - ms)
   }
 
   /** Returns whether the service works for a host, without any fault. */

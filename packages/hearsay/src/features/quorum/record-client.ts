@@ -13,6 +13,9 @@ import { isPlausibleLedger } from './protocol/validate.ts'
 const FORMAT = 'hearsay-1'
 /** The longest wait for one request, in milliseconds. A slower record could not renew a lease in time. */
 const TIMEOUT_MS = 3000
+const NO_ANSWER = `it has not answered within ${TIMEOUT_MS} ms: check its address and the network`
+/** A record that refuses the same expected value this often in a row is broken. */
+const MAX_REFUSALS = 3
 const MAX_VALUE_LENGTH = 2 * (QUORUM_PROTOCOL.maxMessageBytes ?? 0)
 
 /** Connects the protocol to a {@link WitnessRecord}: it encodes the content, and gives each request a deadline. */
@@ -25,6 +28,8 @@ export class RecordClient implements RecordStore {
   readonly #site: number
   /** The value that the last request has read or written. */
   #value: string | undefined
+  /** How often in a row `compareAndSet()` has refused {@link #value}. */
+  #refusals = 0
   /** Aborts the request that is on its way. */
   #controller: AbortController | undefined
 
@@ -50,6 +55,7 @@ export class RecordClient implements RecordStore {
       const value = await this.#record.read({ signal })
       signal.throwIfAborted()
       const content = value === undefined ? 'empty' : decodeRecord(value, this.#context.host.wallClock())
+      if (value !== this.#value) this.#refusals = 0
       this.#value = value
       return content
     }, onDone)
@@ -62,6 +68,11 @@ export class RecordClient implements RecordStore {
       signal.throwIfAborted()
       // A driver's result object would pass for a success, and let both sides of a partition serve.
       if (typeof isWritten !== 'boolean') throw new TypeError('compareAndSet() must resolve to true or false')
+      this.#refusals = isWritten ? 0 : this.#refusals + 1
+      if (this.#refusals >= MAX_REFUSALS)
+        throw new Error(
+          'compareAndSet() keeps refusing the value that read() returns: both must use the primary server',
+        )
       if (isWritten) this.#value = value
       return isWritten ? 'written' : 'conflict'
     }, onDone)
@@ -73,6 +84,7 @@ export class RecordClient implements RecordStore {
 
   #request<T>(send: (signal: AbortSignal) => Promise<T>, onDone: (result: T | 'failed') => void): void {
     const context = this.#context
+    const { host } = context
     const controller = (this.#controller = new AbortController())
     const end = (result: T | 'failed'): void => {
       cancel()
@@ -85,14 +97,14 @@ export class RecordClient implements RecordStore {
       controller.abort(error)
       end('failed')
     }
-    const cancel = context.host.schedule(TIMEOUT_MS, () =>
-      fail(
-        new HearsayError(
-          'ERR_TIMEOUT',
-          `it has not answered within ${TIMEOUT_MS} ms: check its address and the network`,
-        ),
-      ),
-    )
+    // The time for which this process is paused does not count, because the answer may be waiting.
+    const dueAt = host.now() + TIMEOUT_MS
+    const onTimer = (): void => {
+      const leftMs = dueAt - host.now()
+      if (leftMs >= 1) cancel = host.schedule(leftMs, onTimer)
+      else fail(new HearsayError('ERR_TIMEOUT', NO_ANSWER))
+    }
+    let cancel = host.schedule(TIMEOUT_MS, onTimer)
     send(controller.signal).then((result) => this.#controller === controller && end(result), fail)
   }
 }

@@ -37,7 +37,7 @@ export class RecordReport {
     const isFailing = this.#voter.watch.contact === 'failing'
     const advice = isFailing
       ? 'it is used again as soon as it works'
-      : `${OWN_RECORD}; if that cluster no longer exists, delete the record`
+      : `${OWN_RECORD}; if that cluster no longer exists, delete the record, or this one takes it an hour after its last use`
     return [{ code: 'ERR_NO_WITNESS', message: `this node cannot use ${this.#name}, ${EFFECT}: ${problem}`, advice }]
   }
 

@@ -100,7 +100,7 @@ export class Grounds {
     const running = missing.filter((voter) => !attendance.hasExited(voter))
     if (!running.every((voter) => attendance.hasVanished(voter))) return undefined
     const mayHaveServed = this.#mayHaveServed(machines)
-    if (this.#isServedElsewhere || this.#awaitsRecord(machines, mayHaveServed)) return undefined
+    if (this.#isServedElsewhere || (mayHaveServed && this.#awaitsRecord(machines))) return undefined
     // Voters that have served may have passed their votes on before they exited, or may return with the latest keys.
     const isFinal = (): boolean => owner.hasHeardAll() && !missing.some((voter) => attendance.mayRestart(voter))
     const hasNoRival = running.length === 0 && (!mayHaveServed || isFinal())
@@ -118,12 +118,10 @@ export class Grounds {
     return this.#record !== undefined && this.#record.servingElsewhere.length > 0
   }
 
-  /** Returns whether the record's vote would spare a forced change. A missing record is worth a wait only to keep the copies. */
-  #awaitsRecord(machines: ReadonlySet<number>, mayHaveServed: boolean): boolean {
-    const attendance = this.#attendance
+  /** Returns whether the record's vote may still come, and make some machines a majority. They would then keep their copies. */
+  #awaitsRecord(machines: ReadonlySet<number>): boolean {
     const record = this.decisiveRecord(machines)
-    if (record === undefined) return false
-    return attendance.present.has(record.id) || (mayHaveServed && !attendance.hasVanished(record))
+    return record !== undefined && !this.#attendance.hasVanished(record)
   }
 
   /** Returns whether the platform has replaced the missing machines, and their silence has lasted. */

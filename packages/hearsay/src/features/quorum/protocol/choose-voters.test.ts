@@ -35,3 +35,34 @@ it.each([
       .join(' '),
   ).toBe(voters)
 })
+
+/** A machine's zone is the digit in its name. With a trailing `?`, it cannot use the record. */
+it.each([
+  ['a', 'a'],
+  ['a b', 'a b record'],
+  ['a b?', 'a b?'],
+  ['a b c', 'a b c'],
+  ['w a b', 'w a b'],
+  ['a b c d', 'a b c d record'],
+  ['a b c d e f', 'a b c d e'],
+  ['a1 b1', 'a1 b1 record'],
+  ['a1 b2 c3', 'a1 b2 c3'],
+  ['a1 b1 c2', 'a1 c2 record'],
+  ['a1 b1 c1 d2', 'a1 d2 record'],
+  ['a1 b1 c1 d2 e2', 'a1 b1 d2 e2 record'],
+  ['a1 b1 c1 d2 e3', 'a1 b1 d2 e3 record'],
+  ['a1 b1 c2?', 'a1 b1 c2?'],
+  ['a aa b', 'a b record'],
+  ['a! b', 'b'],
+])('with a record, chooses among "%s" the voters "%s"', (pool, voters) => {
+  const users = candidates(pool).map((one) => ({
+    ...one,
+    zone: one.name.replaceAll(/\D/g, ''),
+    record: one.name.endsWith('?') ? 0 : 99,
+  }))
+  expect(
+    chooseVoters([], users)
+      .map(({ name }) => name)
+      .join(' '),
+  ).toBe(voters)
+})
