@@ -228,6 +228,26 @@ const others: Row[] = [
     }),
   ),
   {
+    situation: 'a machine vanishes, and the record loses replies',
+    setups: setupsOf(2, ['Deployment', 'none'], ['autoscaling group', 'disk']),
+    async script(trial) {
+      const [older, younger] = await launchPair(trial, 'older')
+      const repair = trial.datacenter.database.impair({ kind: 'loses replies' })
+      vanish(trial, [older])
+      await trial.serves([younger], 40 * SECOND)
+      repair()
+    },
+  },
+  {
+    situation: 'all lose their power, and DNS drops them',
+    setups: setupsOf(2, ['Swarm', 'none']),
+    async script(trial) {
+      vanish(trial, await trial.launch())
+      await awaitReplacements(trial, 2)
+      await trial.serves(trial.processes, 20 * SECOND)
+    },
+  },
+  {
     situation: 'the record is down, and the machine that does not break ties vanishes',
     setups: setupsOf(2, ['autoscaling group', 'disk']),
     async script(trial) {

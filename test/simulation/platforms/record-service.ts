@@ -7,6 +7,9 @@ import { type Host, isManaged } from './host.ts'
 /** The range of the time that a request or a reply takes, in milliseconds. */
 const LATENCY = { minMs: 2, spreadMs: 10 } as const
 
+/** A record that has been emptied is a new voter. The members may need this long to notice that, in milliseconds. */
+const NEW_VOTE_MS = 15_000
+
 /**
  * A fault of the service. A request from a `blocked` host vanishes. While the service `loses replies`, it applies every
  * write, and answers only half of them.
@@ -31,6 +34,7 @@ export class RecordService {
   readonly #impairments = new Set<Impairment>()
   /** Every value so far, oldest first. */
   #history: { readonly at: number; readonly value: string }[] = []
+  #emptiedAt = -Infinity
 
   constructor(net: VirtualNetwork, random: () => number) {
     this.#net = net
@@ -50,11 +54,13 @@ export class RecordService {
   /** Undoes the writes of the last milliseconds, as a failover to a replica that lags. */
   rollBack(ms: number): void {
     this.#history = this.#history.filter(({ at }) => at < this.#net.now - ms)
+    if (this.#history.length === 0) this.#emptiedAt = this.#net.now
   }
 
-  /** Returns whether the service works for a host, without any fault. */
+  /** Returns whether the record still has its vote, and the service works for a host without any fault. */
   isSoundFrom(host: Host): boolean {
-    return this.#reaches(host) && this.#impairments.values().every(({ kind }) => kind === 'blocked')
+    const isWorking = this.#impairments.values().every(({ kind }) => kind === 'blocked')
+    return this.#net.now - this.#emptiedAt > NEW_VOTE_MS && isWorking && this.#reaches(host)
   }
 
   connect(host: Host): RecordConnection {

@@ -47,8 +47,8 @@ export class RecordReport {
     if (voters.length === 0) return undefined
     return {
       code: 'ERR_NO_QUORUM',
-      message: `this node founds no cluster, because ${this.#name} shows that these have served within the last minute: ${listNames(voters)}`,
-      advice: `if they are dead, wait a minute; if they run, repair the network; if they are another installation, ${OWN_RECORD}`,
+      message: `this node founds no cluster, because ${this.#name} shows that these have served moments ago: ${listNames(voters)}`,
+      advice: `if they are dead, wait 30 seconds; if they run, repair the network; if they are another installation, ${OWN_RECORD}`,
     }
   }
 

@@ -121,7 +121,8 @@ export class Grounds {
   /** Returns whether the record's vote may still come, and make some machines a majority. They would then keep their copies. */
   #awaitsRecord(machines: ReadonlySet<number>): boolean {
     const record = this.decisiveRecord(machines)
-    return record !== undefined && !this.#attendance.hasVanished(record)
+    if (record === undefined || this.#record?.hasLost(record.id) === true) return false
+    return !this.#attendance.hasVanished(record)
   }
 
   /** Returns whether the platform has replaced the missing machines, and their silence has lasted. */

@@ -150,8 +150,11 @@ export class Proposer {
   get #isWanted(): boolean {
     const { ledger, peers } = this.#context
     if (this.#context.self().role !== ROLES.member) return false
-    const authority = this.#authorityOf(this.#advisers.attendance.present)
-    if (authority === undefined) return false
+    const { attendance, grounds } = this.#advisers
+    const authority = this.#authorityOf(attendance.present)
+    // If one lost reply of the record ended the attempt, all of its requests would have to succeed in a row.
+    if (authority === undefined)
+      return this.phase !== 'idle' && grounds.decisiveRecord(attendance.present) !== undefined
     if (authority !== 'quorum' || ledger.accepted !== undefined) return true
     const { desired } = this
     if (desired.length === 0 || hasVoters(ledger.roster, desired)) return false

@@ -81,8 +81,9 @@ export class RecordVoter {
 
   /** The voters of another group that has recently served. While there are any, this group must not take their place. */
   get servingElsewhere(): Voter[] {
-    const { content, isKin, isFresh, hasStamped } = this.watch
-    if (content === undefined || !isKin || !isFresh) return []
+    const { content, isKin, isFresh, hasStamped, msUntilLapse } = this.watch
+    const mayFound = this.#context.ledger.roster.id === 0 && msUntilLapse <= 0
+    if (content === undefined || !isKin || !isFresh || mayFound) return []
     const isStampedHere = hasStamped || this.#context.peers.isLive(content.stamp.instance)
     return isStampedHere ? [] : absentVotersOf(content.state, this.#layer.attendance)
   }
@@ -96,6 +97,11 @@ export class RecordVoter {
   get summary(): string {
     const { contact, standing, hasSeenRenewal } = this.watch
     return `${contact} ${standing} ${hasSeenRenewal} ${this.isBusy}`
+  }
+
+  /** Returns whether the record works, and no longer has the ledger with which it has voted under an id. */
+  hasLost(id: number): boolean {
+    return this.watch.contact === 'working' && this.watch.content?.id !== id
   }
 
   get isBusy(): boolean {
@@ -225,6 +231,8 @@ export class RecordVoter {
     this.#isCached &&= hasSucceeded
     if (hasSucceeded) this.watch.contact = 'working'
     else this.watch.onFailed()
+    const awaitsLapse = hasSucceeded && this.#context.ledger.roster.id === 0 && this.servingElsewhere.length > 0
+    if (awaitsLapse) this.#tickAt = Math.min(this.#tickAt, this.#endedAt + this.watch.msUntilLapse)
     this.#layer.step()
   }
 

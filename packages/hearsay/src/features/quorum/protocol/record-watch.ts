@@ -1,9 +1,12 @@
+import { OUTAGE_MS } from '../../../core/outage.ts'
 import { GIVE_UP_MS } from './attendance.ts'
 import type { QuorumContext } from './context.ts'
 import type { RecordContent, RecordStore } from './record-content.ts'
 
 /** A record whose stamp is this old is abandoned, in milliseconds. A group that serves renews it every 20 seconds. */
 const ABANDONED_MS = GIVE_UP_MS.diskless
+/** New machines wait only until a request finds a stamp this old, because without a record they would not wait at all. */
+const LAPSED_MS = OUTAGE_MS
 /** Another installation keeps its record through an outage of this length, in milliseconds. */
 const RESERVED_MS = 3_600_000
 
@@ -66,6 +69,11 @@ export class RecordWatch {
   /** Whether a group has served recently. That rests on two wall clocks until this process has seen the stamp change. */
   get isFresh(): boolean {
     return this.content !== undefined && this.content.id !== 0 && this.#ageMs < ABANDONED_MS
+  }
+
+  /** The time from the last request until the stamp will have missed a refresh, in milliseconds. It is negative after that. */
+  get msUntilLapse(): number {
+    return this.#stampedAt + LAPSED_MS - this.seenAt
   }
 
   /** Whether this process has watched the stamp stay the same for so long that no group can be renewing it. */
