@@ -19,6 +19,7 @@ spec:
       labels: { app: shop }
       annotations: { prometheus.io/scrape: 'true', prometheus.io/port: '3000' }
     spec:
+      serviceAccountName: shop
       terminationGracePeriodSeconds: 30
       tolerations: # replace the pods of a dead node after one minute, instead of five
         - { key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 60 }
@@ -36,6 +37,7 @@ spec:
             - { name: HEARSAY_JOIN, value: shop-gossip }
             - { name: HEARSAY_ZONE, valueFrom: { fieldRef: { fieldPath: spec.nodeName } } }
             - { name: HEARSAY_KEY, valueFrom: { secretKeyRef: { name: shop, key: key } } }
+            - { name: HEARSAY_WITNESS, value: 'kubernetes:shop' }
             - { name: SHUTDOWN_DELAY_MS, value: '5000' }
           startupProbe: { httpGet: { path: /livez, port: 3000 }, periodSeconds: 1, failureThreshold: 90 }
           livenessProbe: { httpGet: { path: /livez, port: 3000 } }
@@ -54,3 +56,19 @@ metadata: { name: shop }
 spec:
   maxUnavailable: 1
   selector: { matchLabels: { app: shop } }
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata: { name: shop }
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata: { name: shop-witness }
+rules:
+  - { apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [shop], verbs: [get, create, update] }
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata: { name: shop-witness }
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: shop-witness }
+subjects: [{ kind: ServiceAccount, name: shop }]

@@ -337,6 +337,7 @@ it('prints no secret of an agent or its client', async () => {
     rpcAuthKey: PASSWORD,
     acl: { tokens: { app: { secret: TOKEN, rules: [] } } },
     strongStore: { etcd: { endpoints: [url], user: 'app', password: PASSWORD } },
+    witness: `postgres://app:${PASSWORD}@127.0.0.1:1/db`,
     kubernetes: { import: true, kubeconfig: fileWith('kubeconfig', JSON.stringify(kubeconfig)) },
     logger: { debug: log, info: log, warn: log, error: log },
   })
@@ -360,6 +361,7 @@ it('prints no secret of an agent or its client', async () => {
 it('prints no secret of the options that it has loaded', async () => {
   const environment = {
     HEARSAY_KEY: KEY,
+    HEARSAY_WITNESS: `postgres://app:${PASSWORD}@127.0.0.1:1/db`,
     HEARSAY_STRICT_KEY_FILE: fileWith('a.key', PAIRS.a.privateKey),
     HEARSAY_STRICT_OPERATORS: PAIRS.operator.publicKey,
   }
@@ -373,7 +375,7 @@ it('prints no secret of the options that it has loaded', async () => {
   const options = hearsay.optionsFromEnv(environment)
   const ofAgent = agentOptions(loaded.settings)
   const checked = checkConfig(new Map([...loaded.settings].filter(([key]) => /^(key|acl|rpc)/.test(key))), file)
-  expect(finder.printed({ options, copy: { ...options }, loaded, ofAgent, checked })).toEqual([])
+  expect(finder.printed({ options, copy: { ...options, witness: undefined }, loaded, ofAgent, checked })).toEqual([])
   expect(structuredClone(options)).toMatchObject({ key: [KEY], strict: { privateKey: PAIRS.a.privateKey } })
   expect({ ...ofAgent }).toMatchObject({
     key: [KEY],
@@ -416,6 +418,13 @@ describe('an error', () => {
           .status({ timeoutMs: 200 }),
     ],
     ['a password in an endpoint', () => hearsay.etcdStore({ endpoints: [`http://app:${PASSWORD}@127.0.0.1:1`] })],
+    ['a witness in an unsupported database', node({ witness: url.replace('postgres', 'mysql') })],
+    ['a witness with an unescaped password', node({ witness: `postgres://app:1/${PASSWORD}@127.0.0.1/db` })],
+    ['a witness in etcd with a password', node({ witness: `etcd:http://127.0.0.1:1?user=a&password=${PASSWORD}` })],
+    ['a password as its file', node({ witness: `etcd:http://127.0.0.1:1?user=a&passwordFile=${PASSWORD}` })],
+    ['a witness as its file', () => hearsay.optionsFromEnv({ HEARSAY_WITNESS_FILE: url })],
+    ['a witness of a virtual node', () => virtualNetwork().createNode({ witness: url })],
+    ['a URL as a pool', () => hearsay.postgresRecord(url as never)],
     ['a URL as a seed', node({ join: url })],
     ['a seed command that needs a shell', node({ join: `exec:psql ${url} | sort` })],
     ['a token with bad rules', agent({ acl: { tokens: { app: { secret: TOKEN, rules: 7 } } } })],

@@ -8,6 +8,7 @@ const DEBIAN_PEERS = [
   'prometheus-alertmanager',
   'nats-server',
   'postgresql',
+  'pgbouncer',
   'strace',
   'openssl',
   'prometheus',

@@ -119,6 +119,10 @@ export type { Aggregate, Estimate } from './features/aggregate/protocol/aggregat
 export type { PartitionEvent, PartitionView } from './features/partition/partition-api.ts'
 export type { Partition } from './features/partition/partition.ts'
 
+// Witness records
+export type { WitnessRecord, WitnessRecordOptions } from './host/witness-record.ts'
+export { type PostgresPool, postgresRecord, type PostgresRecordOptions } from './platform/witness/postgres-record.ts'
+
 // Strict mode
 export type { EquivocationProof, Revocation } from './features/evidence/api.ts'
 export type { KeyPair, StrictOptions } from './node/identity.ts'
@@ -134,4 +138,3 @@ export type { AccrualDetector } from './membership/detection/phi/accrual-detecto
 export { AkkaPhiAccrual, type AkkaPhiOptions } from './membership/detection/phi/akka-phi-accrual.ts'
 export { CassandraPhiAccrual, type CassandraPhiOptions } from './membership/detection/phi/cassandra-phi-accrual.ts'
 export { PhiAccrual, type PhiAccrualOptions } from './membership/detection/phi/phi-accrual.ts'
-export type { WitnessRecord, WitnessRecordOptions } from './host/witness-record.ts'

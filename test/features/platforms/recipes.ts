@@ -42,7 +42,7 @@ function kubernetes(): Recipe {
   const pod = deployment.spec.template.spec
   const search = 'default.svc.cluster.local'
   return {
-    env: toVariables(pod.containers[0].env),
+    env: { ...toVariables(pod.containers[0].env), HEARSAY_WITNESS: 'off' }, // the imitation has no API server
     graceMs: 1000 * pod.terminationGracePeriodSeconds,
     signal: 'SIGTERM',
     family: 4,

@@ -1,5 +1,5 @@
 import { generateKeyPairSync } from 'node:crypto'
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { request } from 'node:https'
@@ -27,11 +27,13 @@ type Started<Clusters> = AsyncDisposable & { readonly folder: string; readonly c
 /** A kube-apiserver with RBAC. It has no controllers, so tests write the slices that those would. */
 export class RealCluster {
   readonly process: TestProcess
+  readonly port: number
   readonly #programs: Programs
   readonly #folder: string
   readonly #server: string
 
   constructor(programs: Programs, shared: string, etcd: string, port: number, extraFlags: Flags) {
+    this.port = port
     this.#programs = programs
     this.#folder = mkdtempSync(join(shared, 'cluster-'))
     this.#server = `https://127.0.0.1:${port}`
@@ -84,10 +86,23 @@ export class RealCluster {
 
   /** Returns the path of a kubeconfig file with the token of a ServiceAccount. */
   async kubeconfigOf(namespace: string, account: string): Promise<string> {
+    return this.#kubeconfig(account, await this.tokenOf(namespace, account))
+  }
+
+  /** Returns a new token of a ServiceAccount. */
+  async tokenOf(namespace: string, account: string): Promise<string> {
     const body = await this.call('POST', `/api/v1/namespaces/${namespace}/serviceaccounts/${account}/token`, {
       spec: {},
     })
-    return this.#kubeconfig(account, (JSON.parse(body) as { status: { token: string } }).status.token)
+    return (JSON.parse(body) as { status: { token: string } }).status.token
+  }
+
+  /** Writes the files that a kubelet mounts into a pod with this ServiceAccount. */
+  async mountAccount(namespace: string, account: string, folder: string): Promise<void> {
+    mkdirSync(folder, { recursive: true })
+    cpSync(join(this.#folder, 'apiserver.crt'), join(folder, 'ca.crt'))
+    writeFileSync(join(folder, 'namespace'), namespace)
+    writeFileSync(join(folder, 'token'), await this.tokenOf(namespace, account))
   }
 
   /** Creates or replaces objects. */

@@ -10,7 +10,7 @@ const TOOLS = ['typescript@5.9.3', '@types/node@26.6.11', 'jest@30.2.0']
 const RUNTIMES = ['bun@1.5.0', 'deno@2.9.6']
 /** Those in the documentation, and `run`, with which a test signals itself. */
 const DENO_PERMISSIONS = ['net', 'env', 'sys', 'read', 'write', 'ffi', 'run'].map((name) => `--allow-${name}`)
-const OPTIONAL_PEERS = ['@opentelemetry/api', 'lmdb', 'multicast-dns', 'prom-client', 'socket.io-adapter', 'yjs']
+const OPTIONAL_PEERS = ['@opentelemetry/api', 'lmdb', 'multicast-dns', 'pg', 'prom-client', 'socket.io-adapter', 'yjs']
 /** The entry points whose types need no optional peer. */
 const WITHOUT_PEERS = /^hearsay(?:-extras.*|\/(?:plugins|plugin-api|core|testing|http))?$/
 const MAX_PACKAGES = 4

@@ -13,7 +13,7 @@ const SEARCH_TIMEOUT_MS = 2000
 /** How long an urgent command waits for further members after the first one. */
 const SETTLE_MS = 2000
 /** The application's settings that name its own process, files or vote. */
-const PRIVATE_SETTINGS = ['tags', 'partition', 'snapshot', 'rejoin', 'strictRevocations']
+const PRIVATE_SETTINGS = ['tags', 'partition', 'snapshot', 'rejoin', 'strictRevocations', 'witness', 'witnessFile']
 
 /** The values of the flags, by setting. */
 export type VisitFlags = Readonly<Record<string, readonly string[]>>

@@ -7,7 +7,7 @@ import {
   listOf,
   oneOf,
   parseOff,
-  readConfiguredFile,
+  passwordReader,
   readKeys,
   readNodeSettings,
   readNumber,
@@ -33,19 +33,6 @@ import { readAcl } from './read-acl.ts'
 import { readDns } from './read-dns.ts'
 
 const ETCD_SETTINGS = { prefix: '', user: '', passwordFile: '', ca: '', cert: '', key: '' }
-
-/** Reads a password file, and returns a function that rereads it. */
-function passwordReader(file: string): () => string {
-  let text = readConfiguredFile(file, 'secret')
-  return () => {
-    try {
-      text = readConfiguredFile(file, 'secret')
-    } catch {
-      // The previous password may still be valid. A reload reports the unreadable file.
-    }
-    return text.replace(/\r?\n$/, '')
-  }
-}
 
 /** Reads the settings `strongStore` and `etcd`. @throws {ConfigError} */
 function readStrongStore(settings: SettingsMap): StrongStoreOptions | undefined {
@@ -125,7 +112,7 @@ export function agentOptions(settings: SettingsMap): AgentOptions {
   for (const token of Object.values((options['acl'] as AgentOptions['acl'])?.tokens ?? {}))
     withSecretOptions(token, 'secret')
   const given = Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined))
-  return withSecretOptions(given, 'key', 'token', 'rpcAuthKey')
+  return withSecretOptions(given, 'key', 'token', 'rpcAuthKey', 'witness')
 }
 
 /**

@@ -20,3 +20,8 @@ export function redactCommand([program = '', ...args]: readonly string[]): strin
 export function redactSeed(seed: string): string {
   return seed.replace(/^(exec:\s*\S+)\s+\S.*$/s, `$1 ${HIDDEN}`)
 }
+
+/** Hides the option `witness`, which may have a password, unless it names a Lease in Kubernetes. */
+export function redactWitness(witness: unknown): string {
+  return typeof witness === 'string' && /^kubernetes(?::[\w-]+)?$/i.test(witness) ? witness : HIDDEN
+}

@@ -1,4 +1,4 @@
-import { redactCommand, redactSeed, SECRET_NAME } from '../config/redact.ts'
+import { redactCommand, redactSeed, redactWitness, SECRET_NAME } from '../config/redact.ts'
 
 /** The agent options whose values are application objects, such as a logger, instead of plain settings. */
 const NOT_SETTINGS: readonly string[] = ['logger', 'signal', 'plugins']
@@ -7,6 +7,7 @@ const NOT_SETTINGS: readonly string[] = ['logger', 'signal', 'plugins']
 export function redactedSettings(options: { readonly key?: unknown }): Readonly<Record<string, unknown>> {
   const text = JSON.stringify(options, (name, value: unknown) => {
     if (SECRET_NAME.test(name) || NOT_SETTINGS.includes(name)) return undefined
+    if (name === 'witness' && value !== undefined) return redactWitness(value)
     if (name === 'checks' && Array.isArray(value)) return value.length // URLs, headers and arguments may hold secrets
     if (name === 'run' && Array.isArray(value)) return redactCommand(value as string[])
     return typeof value === 'string' ? redactSeed(value) : value

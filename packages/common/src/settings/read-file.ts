@@ -29,6 +29,19 @@ export function readConfiguredFile(path: string, kind: FileKind = 'configuration
   return text
 }
 
+/** Reads a password file, and returns a function that rereads it. */
+export function passwordReader(file: string): () => string {
+  let text = readConfiguredFile(file, 'secret')
+  return () => {
+    try {
+      text = readConfiguredFile(file, 'secret')
+    } catch {
+      // The previous password may still be valid. A reload reports the unreadable file.
+    }
+    return text.replace(/\r?\n$/, '')
+  }
+}
+
 /**
  * @param needsWriter - Whether to keep waiting if the pipe is empty and no writer has it open.
  */

@@ -27,6 +27,7 @@ export function readNodeSettings(settings: SettingsMap, known: KnownValues): Rec
     key: keys.length > 0 ? keys : undefined,
     keyring: pathOf(settings.get('keyring')),
     strict: readStrict(settings),
+    witness: readWitness(settings),
     label: settingValue(settings, 'label'),
     region: settingValue(settings, 'region'),
     zone: settingValue(settings, 'zone'),
@@ -57,6 +58,19 @@ function readSeeds(settings: SettingsMap): readonly string[] | undefined {
   const port = seeds?.find((seed) => /^\d+$/.test(seed))
   if (port === undefined) return seeds
   throw new ConfigError(settings.get('join')?.origin ?? 'join', `"${port}" is not a host: write a seed as HOST:PORT`)
+}
+
+/** Reads the setting `witness`, or the file named by `witnessFile`. */
+function readWitness(settings: SettingsMap): string | undefined {
+  const given = settings.get('witness')
+  const path = settings.get('witnessFile')
+  if (given !== undefined && path !== undefined)
+    throw new ConfigError(path.origin, `the witness is also set by ${given.origin}: use only one of the two`)
+  if (path !== undefined && String(path.value).includes('://'))
+    throw new ConfigError(path.origin, 'this must be the path of a file, not the URL itself')
+  const file = readFile(settings, 'witnessFile', 'secret')
+  const witness = parseOff(file === undefined ? (given?.value as string | undefined) : parseSecret(file.text))
+  return witness === false ? undefined : witness
 }
 
 /** Reads the settings of the accrual failure detector. */

@@ -76,6 +76,13 @@ export const NODE_SETTINGS: readonly Setting[] = [
     placeholder: 'FILE',
     help: 'file for revocations (default: in --data-dir)',
   },
+  {
+    key: 'witness',
+    kind: 'text',
+    placeholder: 'RECORD',
+    help: 'record that votes as a witness: kubernetes, kubernetes:NAME, a postgres:// URL, etcd:URL,URL, or "off"',
+  },
+  { key: 'witnessFile', kind: 'text', placeholder: 'FILE', help: 'file with the value of --witness, for a password' },
   { key: 'region', kind: 'text', placeholder: 'REGION', help: 'region or data center of this member' },
   { key: 'zone', kind: 'text', placeholder: 'ZONE', help: 'availability zone or rack of this member' },
   { key: 'label', kind: 'text', placeholder: 'LABEL', help: 'cluster label; packets with another label are dropped' },

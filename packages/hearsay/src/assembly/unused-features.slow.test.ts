@@ -61,7 +61,7 @@ describe('a node without an optional plugin', () => {
       format: 'esm',
       write: false,
       metafile: true,
-      external: ['lmdb', 'multicast-dns'],
+      external: ['lmdb', 'multicast-dns', 'pg'],
     })
     const bundled = Object.values(metafile.outputs).flatMap(({ inputs }) =>
       Object.keys(inputs).filter((file) => inputs[file]?.bytesInOutput),

@@ -180,8 +180,16 @@ export interface BaseNodeOptions {
    * local disk, belong to this user, and not be writable by other users. Requires the `lmdb` package. Default: none.
    */
   readonly dataDir?: string | undefined
-  /** A record that votes as a witness, so that two machines survive the loss of either. Default: none. */
-  readonly witness?: WitnessRecord | undefined
+  /**
+   * A record in a service that you already run. It votes as a witness, so that two machines survive the loss of either.
+   * Give every member the same record, and every cluster its own. Default: none.
+   *
+   * - `'kubernetes'` or `'kubernetes:NAME'`: a Lease in the pod's namespace.
+   * - `'postgres://USER:PASSWORD@HOST/DATABASE?record=NAME'`: a row in PostgreSQL. Requires the `pg` package.
+   * - `'etcd:URL,URL?record=NAME'`: a key in etcd.
+   * - A {@link WitnessRecord}: any other service. A virtual network accepts only this form.
+   */
+  readonly witness?: string | WitnessRecord | undefined
   /** The timing preset for the failure detector and gossip. Default: `'lan'`. */
   readonly profile?: ProfileName | undefined
   /**

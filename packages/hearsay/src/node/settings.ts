@@ -86,7 +86,7 @@ export const BASE_OPTION_RULES: Rules<BaseNodeOptions> = {
   key: ['string', 'object', 'array'],
   label: 'string',
   dataDir: 'string',
-  witness: withMethods('a record with read() and compareAndSet()', 'read', 'compareAndSet'),
+  witness: ['string', withMethods('a record with read() and compareAndSet()', 'read', 'compareAndSet')],
   profile: 'string',
   pauseToleranceMs: DURATION,
   swim: 'object',
@@ -125,7 +125,7 @@ export function nodeSettings(options: BaseNodeOptions, defaultName: string): Nod
     keys: options.key === undefined ? undefined : keyList(options.key).map(parseKey),
     label: checkLabel(options.label),
     dataDir: options.dataDir,
-    witness: options.witness,
+    witness: checkWitness(options.witness),
     dialect,
     admission: options.admission ?? true,
     compress: options.compress ?? true,
@@ -191,4 +191,10 @@ function keyList(key: NonNullable<BaseNodeOptions['key']>): readonly KeyInput[] 
   const keys = Array.isArray(key) ? key : [key]
   if (keys.length === 0) throw new HearsayError('ERR_BAD_KEY', 'key is an empty list; omit it to disable encryption')
   return keys as readonly KeyInput[]
+}
+
+/** `createNode()` has already replaced a string with its record, so one that arrives here is for a virtual node. */
+function checkWitness(witness: BaseNodeOptions['witness']): WitnessRecord | undefined {
+  if (typeof witness !== 'string') return witness
+  throw badOption('a virtual node cannot reach a real service: pass a MemoryRecord as witness', 'witness')
 }

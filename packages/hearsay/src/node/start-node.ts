@@ -130,7 +130,8 @@ class HearsayNode extends ContextEmitter<BaseNodeEvents> implements BaseNode {
     this.#host = host
     this.#waiters = new Waiters(host)
     const strict = settings.strict && hideProperties({ ...settings.strict }, 'privateKey')
-    this.#settings = hideProperties({ ...settings, strict }, 'keys', 'join') // a seed's command may have a password
+    // A seed's command and a witness's client may have a password.
+    this.#settings = hideProperties({ ...settings, strict }, 'keys', 'join', 'witness')
     this.#tags = Object.freeze({ ...settings.tags })
     lifecycleOf(this).logger = settings.logger
     lifecycleOf(this).timers = host

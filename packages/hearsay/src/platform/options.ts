@@ -11,12 +11,13 @@ import {
   type Rules,
 } from 'hearsay-common'
 import type { TlsFiles } from 'hearsay-common/node'
-import type { AnyPlugin } from '../node/plugin.ts'
+import type { AnyPlugin, Plugin } from '../node/plugin.ts'
 import { DEFAULT_PORT } from '../node/settings.ts'
 import type { NodePlan } from '../node/start-node.ts'
 import { planNode, type PortableNodeOptions } from '../assembly/plan-node.ts'
 import { parseSeedSource } from './discovery/parse-seed.ts'
 import { applicationId } from './local-peers.ts'
+import { parseWitness } from './witness/parse-witness.ts'
 
 /** The network transport for packets. See {@link SocketOptions.transport}. */
 export type Transport = 'udp+tcp' | 'tcp' | 'alertmanager-tls'
@@ -154,7 +155,17 @@ export function isLoopbackHost(host: string): boolean {
 
 /** Like `planNode()`, for options that include {@link SocketOptions}. */
 export function planSocketNode(options: NodeOptions<readonly AnyPlugin[]>, defaultName: string): NodePlan {
-  return planNode(options, defaultName, SOCKET_OPTION_RULES)
+  if (typeof options.witness !== 'string') return planNode(options, defaultName, SOCKET_OPTION_RULES)
+  const witness = parseWitness(options.witness)
+  const { settings, plugins } = planNode({ ...options, witness }, defaultName, SOCKET_OPTION_RULES)
+  const closer: Plugin = {
+    name: 'witness-connection',
+    setup(context) {
+      context.hook('close', () => witness.close?.())
+      return {}
+    },
+  }
+  return { settings, plugins: [closer, ...plugins] } // the first plugin closes last
 }
 
 function checkPortCount(

@@ -7,7 +7,7 @@ import {
   loadConfig,
   type LoadedConfig,
 } from '../../index.ts'
-import { HIDDEN, redactCommand, redactSeed, redactTags } from '../../config/redact.ts'
+import { HIDDEN, redactCommand, redactSeed, redactTags, redactWitness } from '../../config/redact.ts'
 import { CliError, EXIT } from '../exit-codes.ts'
 import { Output, outputMode } from '../output/output.ts'
 import { type CollectedFlags, flagsBySetting } from './agent-flags.ts'
@@ -53,6 +53,7 @@ function redact(key: string, value: SettingValue, options: AgentOptions): unknow
   if (key === 'services' || key === 'checks') return options[key]?.map(({ id, name }) => id ?? name) // checks hold secrets
   if (key === 'acl') return { ...options.acl, tokens: Object.keys(options.acl?.tokens ?? {}) }
   if (key === 'key' || key === 'wanKey') return HIDDEN
+  if (key === 'witness') return redactWitness(value)
   if (key === 'tags') return redactTags(tags)
   if (key === 'join' || key === 'wanJoin') return (value as readonly string[]).map(redactSeed)
   if (key === 'handlers') return handlers.map((handler) => ({ ...handler, run: redactCommand(handler.run) }))

@@ -76,7 +76,9 @@ async function configure(
     const logger = openLog(logOptions(settings))
     process.removeAllListeners('warning').on('warning', ({ name, message }) => logger.warn({ code: name }, message))
     for (const warning of warnings) logger.warn({}, warning)
-    if ((collected['key'] ?? collected['wanKey']) !== undefined) hideKeyFlag(logger)
+    if ((collected['key'] ?? collected['wanKey']) !== undefined) hideFlags(logger, '--key', '--key-file or HEARSAY_KEY')
+    const hasWitnessPassword = /@|password=/.test(String(collected['witness']))
+    if (hasWitnessPassword) hideFlags(logger, '--witness', '--witness-file or HEARSAY_WITNESS')
     return { options: { ...options, logger, reload: (node, target) => config.reload(node, logger, target) }, logger }
   } catch (error) {
     if (error instanceof ConfigError) throw new CliError(EXIT.usage, error.message, { cause: error })
@@ -84,10 +86,10 @@ async function configure(
   }
 }
 
-/** Hides `--key` from the process list by setting the process title, which overwrites the visible command line. */
-function hideKeyFlag(logger: AdjustableLogger): void {
+/** Hides a secret from the process list by setting the process title, which overwrites the visible command line. */
+function hideFlags(logger: AdjustableLogger, secretFlag: string, alternatives: string): void {
   process.title = 'hearsay agent'
-  logger.warn({}, '--key was visible in the process list during startup: use --key-file or HEARSAY_KEY')
+  logger.warn({}, `${secretFlag} was visible in the process list during startup: use ${alternatives}`)
 }
 
 async function startAgent(options: AgentOptions): Promise<Agent> {

@@ -74,5 +74,5 @@ function toOptions(settings: SettingsMap): object {
       throw error instanceof HearsayError ? new ConfigError(origins[0]?.[1].origin ?? name, error.message) : error
     }
   }
-  return withSecretOptions(options, 'key')
+  return withSecretOptions(options, 'key', 'witness')
 }
