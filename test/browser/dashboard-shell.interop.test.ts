@@ -107,6 +107,26 @@ describe.concurrent('the dashboard', () => {
     await shows(page, 'The quorum needs attention.')
   })
 
+  it('shows the witness record with its last contact, whether it votes or not', async () => {
+    await using agent = await crowdedAgent(0)
+    await using page = await openDashboard(await browser.newPage(), agent)
+    const voter = { isLive: true, isWitness: false, isRecord: false, breaksTies: false, isCritical: false }
+    const voters = [
+      { ...voter, name: 'web-1', host: '10.0.0.1' },
+      { ...voter, name: 'web-2', host: '10.0.0.2' },
+      { ...voter, name: 'kubernetes:shop', host: '', isWitness: true, isRecord: true },
+    ]
+    const record = { name: 'kubernetes:shop', isVoter: true, lastContactMs: 4000 }
+    await page.route('**/doctor/latest', (route) => route.fulfill({ json: { checks: [], voters, record, ageMs: 0 } }))
+    await shows(page, 'The record kubernetes:shop votes. Last contact: 4 s before the last check.')
+    const rows = await page.getByRole('table', { name: 'Voters' }).getByRole('row').allInnerTexts()
+    expect(rows[3]).toMatch(/kubernetes:shop.*live.*witness record/s)
+    voters.pop()
+    record.isVoter = false
+    await shows(page, 'does not vote now')
+    expect(await page.getByText('To survive the loss of either machine').count()).toBe(0)
+  })
+
   it('bounds the bytes per second while 1,300 members change, and catches up', async () => {
     await using agent = await crowdedAgent(1300)
     await using proxy = await startProxy(agent.httpAddress ?? '')

@@ -106,6 +106,7 @@ export type {
 } from './diagnosis/cluster-sample.ts'
 export type { TimelineEntry } from './diagnosis/describe-history.ts'
 export type { CheckResult, Verdict } from './diagnosis/doctor.ts'
+export type { RecordSummary } from './diagnosis/quorum-survey.ts'
 export type { Conclusion } from './diagnosis/explain.ts'
 export type { OpinionResponse, ReportResponse, SurveyResponse } from './diagnosis/responses.ts'
 export type { Survey, SurveyedMember } from './diagnosis/survey.ts'

@@ -2,7 +2,7 @@ import type { Finding, Member } from 'hearsay'
 import { formatDurationUnits, listNames, plural } from 'hearsay-common'
 import type { QuorumVoter } from 'hearsay/plugins'
 import type { Findings } from './findings.ts'
-import { nameVoter } from './quorum-survey.ts'
+import { nameVoter, type RecordSummary, summarizeRecord } from './quorum-survey.ts'
 import type { SurveyedMember } from './survey.ts'
 
 /** The outcome of a check. `unknown` means that the check could not run, which does not count as a problem. */
@@ -99,9 +99,14 @@ export function diagnose(findings: Findings): CheckResult[] {
   return [...results, ...others]
 }
 
-/** Runs all checks, and adds the voters. */
-export function report(findings: Findings): { checks: CheckResult[]; voters: readonly QuorumVoter[] } {
-  return { checks: diagnose(findings), voters: findings.quorum[0]?.voters ?? [] }
+/** Runs all checks, and adds the voters and the witness record. */
+export function report(findings: Findings): {
+  checks: CheckResult[]
+  voters: readonly QuorumVoter[]
+  record: RecordSummary | null
+} {
+  const { quorum } = findings
+  return { checks: diagnose(findings), voters: quorum[0]?.voters ?? [], record: summarizeRecord(quorum) }
 }
 
 function checkMembers({ members }: Findings): CheckOutcome {
@@ -222,34 +227,53 @@ function checkQuorum({ quorum, reported }: Findings): CheckOutcome[] {
   const findings = reported.filter(({ code }) => causes.includes(code))
   const noWitness = reported.find(({ code }) => code === 'ERR_NO_WITNESS')
   const risks = noWitness === undefined ? [] : [warningFor([noWitness])]
-  const outcomes = [...risks, ...(voters.length > 0 ? [describeVoters(voters, noWitness !== undefined)] : [])]
+  const record = summarizeRecord(quorum)
+  const outcomes = [...risks, ...(voters.length > 0 ? [describeVoters(voters, record, noWitness !== undefined)] : [])]
   // Every worker reports the same, so one finding stands for all that have its advice.
   const distinct = findings.filter((one, i) => findings.findIndex(({ advice }) => advice === one.advice) === i)
   const { message, advice } = warningFor(distinct)
   const problem = [without.length > 0 ? `no quorum on ${listNames(without)}` : '', message].filter(Boolean).join('; ')
-  const fallback = voters.some((voter) => !voter.isLive)
+  const fallback = voters.some(isMissingMachine)
     ? 'Start the missing machines, or repair the network; if they are dead, run "hearsay take-over"'
     : 'This is normal for a few seconds after a start; otherwise run hearsay doctor on that machine'
   return problem === '' ? outcomes : [failed(problem, advice || fallback), ...outcomes]
 }
 
-function describeVoters(voters: readonly QuorumVoter[], hasWitness: boolean): CheckOutcome {
+function isMissingMachine({ isLive, isRecord }: QuorumVoter): boolean {
+  return !isLive && !isRecord
+}
+
+function describeRecord({ name, isVoter, lastContactMs }: RecordSummary): string {
+  const contact =
+    lastContactMs === null ? 'has never answered' : `last answered ${formatDurationUnits(lastContactMs)} ago`
+  return isVoter ? `the record ${contact}` : `the record ${name} does not vote now, and ${contact}`
+}
+
+function describeVoters(
+  voters: readonly QuorumVoter[],
+  record: RecordSummary | null,
+  hasWitness: boolean,
+): CheckOutcome {
   const namesOf = (some: readonly QuorumVoter[]): string[] => some.map(nameVoter)
-  const all = voters.map((voter) => (voter.isWitness ? 'the witness ' : '') + nameVoter(voter))
+  const all = voters.map((voter) => (voter.isWitness && !voter.isRecord ? 'the witness ' : '') + nameVoter(voter))
   const missing = voters.filter((voter) => !voter.isLive)
   const critical = namesOf(voters.filter(({ isCritical }) => isCritical))
   const risk = critical.length > 0 ? `the loss of ${critical.join(' or ')} would` : 'no single loss would'
   const message = [
     `${plural(voters.length, 'voter')}: ${listNames(all)}`,
     ...voters.filter(({ breaksTies }) => breaksTies).map(({ name }) => `${name} breaks ties`),
+    ...(record === null ? [] : [describeRecord(record)]),
     ...(missing.length > 0 ? [`missing: ${listNames(namesOf(missing))}`] : []),
     ...(missing.length > 0 && critical.length === 0 ? [] : [`${risk} stop the maps and singletons`]),
   ].join('; ')
-  if (missing.length > 0) return warning(message, 'Start the missing machines, or repair the network')
+  if (voters.some(isMissingMachine)) return warning(message, 'Start the missing machines, or repair the network')
+  if (missing.length > 0) return warning(message, 'Check the service that has the record')
   // Two machines are a valid choice, so this is only advice. Two voters on one host would gain nothing from a witness.
   const isPair = voters.length === 2 && voters[0]?.host !== voters[1]?.host
-  const advice = 'To survive the loss of either machine, start "hearsay witness" on a third one'
-  return { ...ok(message), advice: isPair && !hasWitness ? advice : null }
+  const advice =
+    'To survive the loss of either machine, set HEARSAY_WITNESS to "kubernetes" or to the URL of your PostgreSQL, or start "hearsay witness" on a third machine'
+  const lacksWitness = isPair && !hasWitness && record === null
+  return { ...ok(message), advice: lacksWitness ? advice : null }
 }
 
 function checkLag({ stats, comparison, self }: Findings): CheckOutcome {

@@ -49,7 +49,11 @@ describe.each(['hearsay-visitor-1', 'agent'])('the doctor on %s', (name) => {
     const { net, examine } = await startPair()
     const message = /^2 voters: a \(.+\), b \(.+\); a breaks ties; the loss of a \(\S+\) would stop the maps/
     expect(await examine(name, 'b')).toMatchObject([
-      { verdict: 'ok', message: expect.stringMatching(message), advice: expect.stringContaining('hearsay witness') },
+      {
+        verdict: 'ok',
+        message: expect.stringMatching(message),
+        advice: expect.stringMatching(/HEARSAY_WITNESS.*hearsay witness/),
+      },
     ])
     await net.createNode({ name: 'w', join: 'a', plugins: [witness()] })
     await net.advance(10_000)
@@ -131,11 +135,13 @@ describe('a name that no member lists', () => {
 })
 
 describe('findDivision', () => {
-  /** Each voter is `NAME@HOST`, with a leading `-` if it is missing. */
+  /** Each voter is `NAME@HOST`, with a leading `-` if it is missing. A record has no host. */
   function report(member: string, hasQuorum: boolean, ...list: string[]): QuorumReport {
     const voters = list.map((text) => {
       const [name = '', host = ''] = text.replace('-', '').split('@')
-      return { name, host, isLive: !text.startsWith('-'), isWitness: false, breaksTies: false, isCritical: false }
+      const isRecord = host === ''
+      const role = { isRecord, isWitness: isRecord, breaksTies: false, isCritical: false }
+      return { name, host, isLive: !text.startsWith('-'), ...role }
     })
     return { member, hasQuorum, mayTakeOver: true, voters }
   }
@@ -148,6 +154,11 @@ describe('findDivision', () => {
   it('finds a missing machine that answers under the name of another worker', () => {
     const reports = [report('b', false, '-a1@1', 'b@2'), report('a2', false, 'a2@1', '-b@2')]
     expect(findDivision(reports)).toBe('a1 (1) still runs, although b cannot reach it')
+  })
+
+  it('accepts a record that only one worker reaches', () => {
+    const reports = [report('b1', false, '-a@1', 'b1@2', '-db'), report('b2', false, '-a@1', 'b1@2', 'db')]
+    expect(findDivision(reports)).toBeUndefined()
   })
 
   it('accepts the workers of one side, even if the missing voter shares their host', () => {

@@ -2,6 +2,7 @@ import type { Member, MemberStatus } from 'hearsay'
 import type { MemberMatrix, ProbeGraph } from '../diagnosis/cluster-sample.ts'
 import type { Disagreement, ViewComparison } from '../diagnosis/compare-views.ts'
 import type { QuorumVoter } from 'hearsay/plugins'
+import type { RecordSummary } from '../diagnosis/quorum-survey.ts'
 import type { MemberHistory } from 'hearsay/unstable/admin'
 import type { CheckResult } from '../diagnosis/doctor.ts'
 import type { MemberExplanation } from '../diagnosis/why.ts'
@@ -36,8 +37,10 @@ export interface TopologyResponse extends Versioned, ProbeGraph {}
 /** `GET doctor`. */
 export interface DoctorResponse extends Versioned {
   readonly checks: readonly CheckResult[]
-  /** The machines that vote, oldest first. Empty if no member needs a quorum. */
+  /** The machines that vote, oldest first, and the record if it votes. Empty if no member needs a quorum. */
   readonly voters: readonly QuorumVoter[]
+  /** The witness record. Null if no member has one. */
+  readonly record: RecordSummary | null
 }
 
 /** `GET probes`: this node's probe results for each member. */

@@ -3,6 +3,7 @@ import { errorMessage } from 'hearsay-common'
 import type { QuorumVoter } from 'hearsay/plugins'
 import { type CheckResult, report } from '../diagnosis/doctor.ts'
 import { gatherFindings } from '../diagnosis/findings.ts'
+import type { RecordSummary } from '../diagnosis/quorum-survey.ts'
 import { SCHEMA, type Versioned } from '../http/responses.ts'
 import type { AgentNode } from '../options.ts'
 
@@ -10,8 +11,10 @@ import type { AgentNode } from '../options.ts'
 export interface LatestDoctorResponse extends Versioned {
   /** Empty until the first run has finished. */
   readonly checks: readonly CheckResult[]
-  /** The machines that vote, oldest first. Empty if no member needs a quorum. */
+  /** The machines that vote, oldest first, and the record if it votes. Empty if no member needs a quorum. */
   readonly voters: readonly QuorumVoter[]
+  /** The witness record. Null if no member has one. */
+  readonly record: RecordSummary | null
   /** The time since these checks finished, in milliseconds. */
   readonly ageMs: number
   /** True if a member's status or a network partition has changed since these checks started. */
@@ -19,7 +22,7 @@ export interface LatestDoctorResponse extends Versioned {
   readonly isRunning: boolean
 }
 
-type Report = Pick<LatestDoctorResponse, 'checks' | 'voters'>
+type Report = Pick<LatestDoctorResponse, 'checks' | 'voters' | 'record'>
 
 const MAX_AGE_MS = 60_000
 /**
@@ -46,7 +49,8 @@ export function addLatestDoctorRoutes(http: FastifyInstance, node: AgentNode): v
     const maxAgeMs = isOutdated ? MAX_AGE_AFTER_CHANGE_MS : hasProblem ? MAX_AGE_OF_PROBLEM_MS : MAX_AGE_MS
     const isDue = isForced || last === undefined || ageMs > maxAgeMs * Math.max(1, members.length / SMALL_CLUSTER)
     if (isDue && !isRunning) void run(state)
-    return { schema: SCHEMA, checks: last?.checks ?? [], voters: last?.voters ?? [], ageMs, isOutdated, isRunning }
+    const { checks = [], voters = [], record = null } = last ?? {}
+    return { schema: SCHEMA, checks, voters, record, ageMs, isOutdated, isRunning }
   }
   const run = async (state: string): Promise<void> => {
     isRunning = true
@@ -60,5 +64,9 @@ export function addLatestDoctorRoutes(http: FastifyInstance, node: AgentNode): v
 
 function describeFailure(error: unknown): Report {
   const advice = 'Run the checks again'
-  return { checks: [{ check: 'doctor', verdict: 'failed', message: errorMessage(error), advice }], voters: [] }
+  return {
+    checks: [{ check: 'doctor', verdict: 'failed', message: errorMessage(error), advice }],
+    voters: [],
+    record: null,
+  }
 }

@@ -55,7 +55,7 @@ export function Overview() {
         <Stat label="Agent uptime" value={uptime} />
       </Stats>
       <DemoPanel />
-      <VotersCard voters={doctor.data?.voters ?? []} />
+      <VotersCard voters={doctor.data?.voters ?? []} record={doctor.data?.record ?? null} />
       <div class="columns">
         <DoctorCard poll={doctor} />
         <Card title="Recent member events" description={`As ${name} saw them, newest first.`}>

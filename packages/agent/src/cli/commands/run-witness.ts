@@ -81,7 +81,10 @@ function describeStatus(node: Witness): string {
   const { voters } = node.quorum.status()
   const others = node.members().filter(({ self, status }) => !self && (status === 'alive' || status === 'suspect'))
   // The voters may know this machine by an earlier name, but every other live voter goes by that of a live member.
-  const own = voters.find(({ name, isLive, isWitness }) => isLive && isWitness && others.every((x) => x.name !== name))
+  const machines = voters.filter(({ isRecord }) => !isRecord)
+  const own = machines.find(
+    ({ name, isLive, isWitness }) => isLive && isWitness && others.every((x) => x.name !== name),
+  )
   if (others.length === 0) return `${node.name} on ${node.address} is waiting for the servers`
   if (own !== undefined)
     return `${node.name} is a voter, with ${voters.flatMap((one) => (one === own ? [] : nameVoter(one))).join(', ')}`
