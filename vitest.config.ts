@@ -48,7 +48,7 @@ export const LEFT_TO_NIGHTLY: string[] =
     ? []
     : [
         'test/verify/interop/{consumer,runbooks,upgrade,playground,platforms,package,consul-applications,studies-real}.ts',
-        'test/verify/interop/overlapping-versions.ts',
+        'test/verify/interop/{overlapping-versions,witness-record}.ts',
         'test/verify/simulation/{shrink,relay}.ts',
       ]
 

@@ -31,7 +31,7 @@ export const SHARDS: Readonly<Record<string, Shard>> = {
     context diagnosis upgrade sessions single-server two-servers object-repair two-tables handlers`,
   ),
   quorum: shard(1, 'one-side-pm2 one-side replaced-machines replaced-machines-real overlapping-versions'),
-  'strong-store': shard(1, 'etcd incidents'),
+  'strong-store': shard(1, 'etcd incidents witness-record'),
   peers: shard(
     2,
     `swap consul-clients consul-diff serf-cluster serf-cli restarts keys queries coordinates alertmanager silences tls

@@ -36,7 +36,7 @@ export class RealCluster {
     this.port = port
     this.#programs = programs
     this.#folder = mkdtempSync(join(shared, 'cluster-'))
-    this.#server = `https://127.0.0.1:${port}`
+    this.#server = `https://${extraFlags['bind-address'] ?? '127.0.0.1'}:${port}`
     const flags = {
       'etcd-servers': etcd,
       'etcd-prefix': `/cluster-${port}`,
