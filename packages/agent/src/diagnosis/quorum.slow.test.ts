@@ -1,18 +1,19 @@
 import { shardedMap, store, witness } from 'hearsay/plugins'
-import { virtualNetwork } from 'hearsay/testing'
+import { MemoryRecord, virtualNetwork } from 'hearsay/testing'
 import { describe, expect, it } from 'vitest'
 import { type CheckResult, diagnose } from './doctor.ts'
 import { gatherFindings } from './findings.ts'
 import { isKnownToMembers } from './inventory.ts'
 import { findDivision, type QuorumReport } from './quorum-survey.ts'
 
-async function startPair() {
+async function startPair(record?: MemoryRecord) {
   const net = virtualNetwork()
   const start = async (name: string) => {
     const node = await net.createNode({
       name,
       join: name === 'a' ? [] : 'a',
       dataDir: '/data',
+      witness: record,
       plugins: [shardedMap()],
     })
     await net.settle(node.shardedMap('sessions').ready())
@@ -85,6 +86,26 @@ describe.each(['hearsay-visitor-1', 'agent'])('the doctor on %s', (name) => {
     expect(await examine(name, 'b')).toMatchObject([
       { verdict: 'warning', message: expect.stringContaining('witness w is missing') },
       { verdict: 'ok', advice: null },
+    ])
+  })
+
+  it('shows a record as a voter, with the latest contact of any member', async () => {
+    const { net, examine } = await startPair(new MemoryRecord())
+    await net.advance(60_000)
+    const message = /^3 voters: .*the record memory.*; the record last answered (\d|10) s ago; no single loss would/
+    expect(await examine(name, 'b')).toMatchObject([
+      { verdict: 'ok', message: expect.stringMatching(message), advice: null },
+    ])
+  })
+
+  it('explains the outage of a record, and does not ask for another witness', async () => {
+    const record = new MemoryRecord()
+    const { net, examine } = await startPair(record)
+    record.failure = new Error('the password is wrong')
+    await net.advance(150_000)
+    expect(await examine(name, 'b')).toMatchObject([
+      { verdict: 'warning', message: expect.stringContaining('the password is wrong') },
+      { message: expect.stringMatching(/the record memory does not vote now, and last answered 2 min/), advice: null },
     ])
   })
 

@@ -33,7 +33,7 @@ const MIN_VERSIONS = {
   ioredis: '5.3.0',
   lmdb: '3.5.9',
   'multicast-dns': '7.2.5',
-  pg: '8.7.0',
+  pg: '8.11.0',
   'prom-client': '13.0.0',
   'socket.io-adapter': '2.5.5',
   yjs: '13.6.0',

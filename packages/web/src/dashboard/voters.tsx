@@ -1,5 +1,5 @@
 import type { LatestDoctorResponse } from 'hearsay-agent'
-import { formatDurationUnits } from 'hearsay-common'
+import { duration } from '../views/format.ts'
 import { Badge, Card } from '../views/parts.tsx'
 import { type Column, Table } from '../views/table.tsx'
 
@@ -30,7 +30,7 @@ function RecordNote({ name, isVoter, lastContactMs }: NonNullable<WitnessRecord>
   return (
     <p class="note">
       The record <code>{name}</code> {isVoter ? 'votes' : 'does not vote now'}. Last contact:{' '}
-      {lastContactMs === null ? 'never' : `${formatDurationUnits(lastContactMs)} before the last check`}.
+      {lastContactMs === null ? 'never' : `${duration(Math.round(lastContactMs / 1000) * 1000)} before the last check`}.
     </p>
   )
 }

@@ -152,13 +152,22 @@ describe('the connection', () => {
     expect(await record.read(NO_ABORT)).toBe('one')
   })
 
-  it('does not keep the process alive, and ends when it is idle', async (context) => {
-    const postgres = await started(context)
-    const url = urlOf('shop?application_name=idle')
-    const program = `const { parseWitness } = await import('${builtScript('packages/hearsay/src/platform/witness/parse-witness.js')}')
-      await parseWitness('${url}').read({ signal: new AbortController().signal })
+  it.for([
+    ['a read', LOGIN.password],
+    ['a login without a password', ''],
+  ] as const)('does not keep the process alive after %s', async ([, password], context) => {
+    await started(context)
+    const module = builtScript('packages/hearsay/src/platform/witness/parse-witness.js')
+    const program = `const { parseWitness } = await import('${module}')
+      await parseWitness('${urlOf('shop', { password })}').read({ signal: new AbortController().signal }).catch(String)
+      await new Promise((resolve) => setImmediate(() => setImmediate(resolve))) // a destroyed socket has closed by then
       console.log(process.getActiveResourcesInfo().filter((name) => /TCP|Timeout/.test(name)))`
     expect(await runProgram(process.execPath, ['-e', program])).toMatchObject({ code: 0, stdout: '[]\n' })
+  })
+
+  it('ends when it is idle', async (context) => {
+    const postgres = await started(context)
+    const url = urlOf('shop?application_name=idle')
     await (await open(context, url)).read(NO_ABORT)
     const list = "SELECT pid FROM pg_stat_activity WHERE application_name = 'idle'"
     await waitUntil('the connection has ended', async () => (await administer(postgres, 'shop', list)).length === 0)

@@ -1,3 +1,4 @@
+import { Socket } from 'node:net'
 import { badOption } from 'hearsay-common'
 import { checkPeerVersion, optionalDependencyError } from 'hearsay-common/node'
 import type { Pool } from 'pg'
@@ -17,14 +18,9 @@ const IDLE_TIMEOUT_MS = 2000
  */
 export function postgresUrlRecord(text: string): ServiceRecord {
   const { href, searchParams } = parseUrl(text)
-  let opened: Promise<Pool> | undefined
-  const lazyPool: PostgresPool = { query: async (query) => (await (opened ??= openPool(href))).query(query) }
+  const pool = new OwnPool(href)
   const location = { name: searchParams.get('record') ?? undefined, schema: searchParams.get('schema') ?? undefined }
-  const close = async (): Promise<void> => {
-    const pool = await opened?.catch(() => undefined)
-    await pool?.end()
-  }
-  return Object.assign(new PostgresRecord(lazyPool, location), { close })
+  return Object.assign(new PostgresRecord(pool, location), { close: () => pool.end() })
 }
 
 /** An unescaped `/`, `?` or `#` in a password can leave a valid URL, with a part of the password as its host or path. */
@@ -49,17 +45,44 @@ function isDecodable(text: string): boolean {
   }
 }
 
-async function openPool(connectionString: string): Promise<Pool> {
-  const pg = await loadDriver()
-  const pool = new pg.Pool({
-    connectionString,
-    max: 1,
-    connectionTimeoutMillis: REQUEST_TIMEOUT_MS,
-    idleTimeoutMillis: IDLE_TIMEOUT_MS,
-    allowExitOnIdle: true,
-    fallback_application_name: 'hearsay',
-  })
-  return pool.on('error', () => {}) // an idle connection has failed, and the pool has discarded it
+/** A pool of one connection, which loads `pg` on first use. */
+class OwnPool implements PostgresPool {
+  readonly #url: string
+  #pool: Promise<Pool> | undefined
+  #socket: Socket | undefined
+
+  constructor(url: string) {
+    this.#url = url
+  }
+
+  async query(query: Parameters<PostgresPool['query']>[0]): ReturnType<PostgresPool['query']> {
+    const pool = await (this.#pool ??= this.#open())
+    try {
+      return await pool.query(query)
+    } catch (error) {
+      this.#socket?.destroy() // the pool forgets the connection, but leaves it open if it lacks a password
+      throw error
+    }
+  }
+
+  async end(): Promise<void> {
+    const pool = await this.#pool?.catch(() => undefined)
+    await pool?.end()
+  }
+
+  async #open(): Promise<Pool> {
+    const pg = await loadDriver()
+    const pool = new pg.Pool({
+      connectionString: this.#url,
+      max: 1,
+      connectionTimeoutMillis: REQUEST_TIMEOUT_MS,
+      idleTimeoutMillis: IDLE_TIMEOUT_MS,
+      allowExitOnIdle: true,
+      fallback_application_name: 'hearsay',
+      stream: () => (this.#socket = new Socket()),
+    })
+    return pool.on('error', () => {}) // an idle connection has failed, and the pool has discarded it
+  }
 }
 
 async function loadDriver(): Promise<{ readonly Pool: typeof Pool }> {
