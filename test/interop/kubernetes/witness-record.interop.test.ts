@@ -1,13 +1,15 @@
 // The witness record against the real API server, with the Role of the guide's manifest.
-import { copyFileSync, mkdtempSync } from 'node:fs'
-import { type AddressInfo, connect, createServer } from 'node:net'
 import { once } from 'node:events'
+import { copyFileSync, mkdtempSync, readFileSync } from 'node:fs'
+import { type AddressInfo, connect, createServer } from 'node:net'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it, type TestContext } from 'vitest'
 import type { WitnessRecord } from '../../../packages/hearsay/src/index.ts'
 import type { Pod } from '../../../packages/hearsay/src/platform/witness/kubernetes-api.ts'
 import { kubernetesRecord } from '../../../packages/hearsay/src/platform/witness/kubernetes-record.ts'
+import { blocksOf } from '../../docs/blocks.ts'
 import { CertificateAuthority } from '../../support/certificates.ts'
+import { inProject } from '../../support/project.ts'
 import { requirePeer } from '../../support/skips.ts'
 import { describeWitnessRecord, NO_ABORT, problemOf } from '../../support/witness-record-contract.ts'
 import { type RealCluster, startCluster } from './real-clusters.ts'
@@ -63,6 +65,13 @@ async function startProxy(host: string, pod: Pod, context: TestContext): Promise
 function recordOf(pod: Pod): WitnessRecord {
   return kubernetesRecord(GUIDE_LEASE, pod)
 }
+
+it('tests the objects that the guide shows', () => {
+  const read = (path: string): string => readFileSync(inProject(path), 'utf8')
+  const [objects] = blocksOf('witness.md', read('docs/witness.md'))
+  expect(objects?.code).toContain('kind: RoleBinding')
+  expect(read('examples/shop/kubernetes.yaml')).toContain(objects?.code)
+})
 
 describeWitnessRecord('a record in Kubernetes', 'contract', async (name, context) =>
   recordOf(await podIn(name, context)),
