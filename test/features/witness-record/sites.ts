@@ -3,7 +3,7 @@ import type { Worker } from '../replaced-machines/real-worker.ts'
 import { Pair } from './pair.ts'
 import { type RecordService, startKubernetes, startPostgres } from './services.ts'
 
-const SERVICES = { Kubernetes: startKubernetes, PostgreSQL: startPostgres }
+const SERVICES: Readonly<Record<'Kubernetes' | 'PostgreSQL', () => Promise<RecordService>>> = { Kubernetes: startKubernetes, PostgreSQL: startPostgres }
 
 /** Where the servers keep their data directories. With `memory`, they have none. */
 type Storage = 'disk' | 'container' | 'memory'
@@ -17,15 +17,15 @@ interface Plan {
 }
 
 /** The sites, which run at the same time. Together they cover each service with each storage. */
-export const SITES = {
+export const SITES: Readonly<Record<SiteName, Plan>> = {
   'kubernetes-outage': { service: 'Kubernetes', storages: ['container'], testsService: true },
   'kubernetes-storages': { service: 'Kubernetes', storages: ['disk', 'memory'] },
   'postgres-outage': { service: 'PostgreSQL', storages: ['disk'], testsService: true },
   'postgres-storages': { service: 'PostgreSQL', storages: ['container', 'memory'] },
-} as const satisfies Record<string, Plan>
+}
 
 /** The name of one of the {@link SITES}. */
-export type SiteName = keyof typeof SITES
+export type SiteName = `${'kubernetes' | 'postgres'}-${'outage' | 'storages'}`
 
 /** Runs the rows of a site. @param withoutDataDir - The path of the application that has no data directory. */
 export async function runSite(site: Site, plan: Plan, withoutDataDir: string): Promise<void> {

@@ -239,8 +239,8 @@ function checkQuorum({ quorum, reported }: Findings): CheckOutcome[] {
   return problem === '' ? outcomes : [failed(problem, advice || fallback), ...outcomes]
 }
 
-function isMissingMachine({ isLive, isRecord }: QuorumVoter): boolean {
-  return !isLive && !isRecord
+function isMissingMachine(voter: QuorumVoter): boolean {
+  return !voter.isLive && !voter.isRecord
 }
 
 function describeRecord({ name, isVoter, lastContactMs }: RecordSummary): string {

@@ -66,7 +66,7 @@ function readWitness(settings: SettingsMap): string | undefined {
   const path = settings.get('witnessFile')
   if (given !== undefined && path !== undefined)
     throw new ConfigError(path.origin, `the witness is also set by ${given.origin}: use only one of the two`)
-  if (path !== undefined && String(path.value).includes('://'))
+  if (path !== undefined && (path.value as string).includes('://'))
     throw new ConfigError(path.origin, 'this must be the path of a file, not the URL itself')
   const file = readFile(settings, 'witnessFile', 'secret')
   const witness = parseOff(file === undefined ? (given?.value as string | undefined) : parseSecret(file.text))

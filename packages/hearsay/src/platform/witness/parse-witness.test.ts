@@ -46,7 +46,7 @@ describe('the option witness', () => {
   ])('rejects %j, and does not quote it', async (witness, advice) => {
     const error = await createNode({ witness }).catch((caught: Error) => caught)
     expect(error).toMatchObject({ code: 'ERR_BAD_OPTION', message: expect.stringContaining(advice) })
-    expect(String(error)).not.toContain('s3cret')
+    expect((error as Error).message).not.toContain('s3cret')
   })
 
   it('starts a node while the service is down, and keeps the record open for the other plugins’ close hooks', async () => {
@@ -57,9 +57,9 @@ describe('the option witness', () => {
     let afterClose = async (): Promise<void> => {}
     const user: Plugin = {
       name: 'user',
-      setup({ hook, settings }) {
-        afterClose = () => request(settings.witness)
-        hook('close', afterClose)
+      setup(context) {
+        afterClose = () => request(context.settings.witness)
+        context.hook('close', afterClose)
         return {}
       },
     }
