@@ -415,7 +415,7 @@ export class QuorumLayer implements Layer<QuorumMessage> {
   }
 
   #forgetCluster(): void {
-    this.record?.watch.distrust()
+    this.record?.forget()
     this.ledger.clear()
     this.lease.forget()
   }
@@ -465,7 +465,7 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     this.#acceptor.onTick()
     ledger.holders.sweep((machine) => ledger.mayVote(machine))
     lease.expire()
-    this.record?.watch.review()
+    this.record?.review()
     this.attendance.updateSilences()
     this.#rivals.setStranded(!this.#hasDisk && this.#isInUse && this.grounds.mayBeOutdated)
     this.#followRival()

@@ -1,3 +1,4 @@
+import type { Env } from '../../../core/env.ts'
 import type { Attendance } from './attendance.ts'
 import type { QuorumContext } from './context.ts'
 import type { Lease } from './lease.ts'
@@ -119,6 +120,21 @@ export class RecordVoter {
     this.#hasNews = true
   }
 
+  /** Merges the record's ledger as soon as the record is this cluster's own. Call it before any decision. */
+  review(): void {
+    const { content, standing } = this.watch
+    if (content === undefined || standing !== 'own') return
+    this.watch.trust(content)
+    if (content !== this.#merged) this.#layer.merge(content.state)
+    this.#merged = content
+  }
+
+  /** Call it when this process forgets its ledger. */
+  forget(): void {
+    this.watch.distrust()
+    this.#merged = undefined
+  }
+
   /** Starts an exchange, if one is due. */
   step(): void {
     if (this.isBusy || this.#isFinished) return
@@ -129,7 +145,7 @@ export class RecordVoter {
   /** Empties the record, unless a machine may return to its cluster. Call it when the last member leaves, and is not busy. */
   clear(): void {
     this.#isFinished = true
-    if (this.watch.contact === 'working' && this.#contentFor('clear') !== undefined) this.#begin('clear')
+    if ((this.usableId ?? 0) !== 0 && this.#isLastGroup) this.#begin('clear')
   }
 
   get #hasQuorum(): boolean {
@@ -140,7 +156,7 @@ export class RecordVoter {
     const { env, owner } = this.#context
     const need = this.#layer.need()
     if (need === 'none') return false
-    const isUrgent = need === 'change' && this.usableId !== 0 && this.#contentFor('vote') !== undefined
+    const isUrgent = need === 'change' && this.#mayVote(this.usableId ?? 0)
     return isUrgent || env.now() - this.#endedAt >= owner.renewMs / 2
   }
 
@@ -194,6 +210,7 @@ export class RecordVoter {
 
   #begin(purpose: Purpose): void {
     this.#purpose = purpose
+    this.review()
     const next = this.#hasRecentValue ? this.#contentFor(purpose) : undefined
     if (next === undefined) this.#read(purpose)
     else this.#write(purpose, next)
@@ -205,6 +222,7 @@ export class RecordVoter {
       if (result === 'failed') return this.#end(false)
       this.#isCached = true
       watch.onRead(result === 'empty' ? undefined : result)
+      this.review()
       const next = this.#contentFor(purpose)
       if (next === undefined) this.#end(true)
       else this.#write(purpose, next)
@@ -236,28 +254,35 @@ export class RecordVoter {
     this.#layer.step()
   }
 
-  /** Returns what an exchange writes, or undefined if it must not write. */
+  /** Returns what an exchange writes, or undefined if it must not write. The ledger includes an own record by then. */
   #contentFor(purpose: Purpose): RecordContent | undefined {
     const { env, ledger } = this.#context
-    const { attendance } = this.#layer
     const { content, standing } = this.watch
     const own = standing === 'own' ? content : undefined
-    if (own !== undefined) this.#mergeOnce(own)
-    if (purpose === 'read') return undefined
-    if (purpose === 'claim') return content && this.#mayClaim ? this.#stamped(content.id, content.state) : undefined
-    if (own === undefined) {
-      const newId = (): number => 1 + env.random() * 0x10_0000 + (env.random() % 0x10_0000)
-      return purpose === 'refresh' && this.#mayTake ? this.#stamped(newId(), ledger.lastingState) : undefined
+    switch (purpose) {
+      case 'read':
+        return undefined
+      case 'refresh':
+        if (this.#mayTake) return this.#stamped(newId(env), ledger.lastingState)
+        return own && this.#hasQuorum ? this.#stamped(own.id, ledger.lastingState) : undefined
+      case 'vote':
+        if (own === undefined || !this.#mayVote(own.id)) return undefined
+        return this.#hasQuorum ? this.#stamped(own.id, ledger.lastingState) : { ...own, state: ledger.lastingState }
+      case 'claim':
+        return content && this.#mayClaim ? this.#stamped(content.id, content.state) : undefined
+      case 'clear':
+        return own && this.#isLastGroup ? this.#stamped(0, EMPTY_LEDGER) : undefined
     }
-    const state = ledger.lastingState
-    if (purpose === 'clear') {
-      const isLastGroup = hasNoDisks(state) && absentVotersOf(state, attendance).length === 0
-      return isLastGroup ? this.#stamped(0, EMPTY_LEDGER) : undefined
-    }
-    const isVoter = ledger.roster.voters.some((voter) => isRecord(voter) && voter.id === own.id)
-    const mayWrite = purpose === 'vote' ? isVoter && !isOutweighed(this.#context, attendance) : this.#hasQuorum
-    if (!mayWrite) return undefined
-    return this.#hasQuorum ? this.#stamped(own.id, state) : { ...own, state }
+  }
+
+  #mayVote(id: number): boolean {
+    const isVoter = this.#context.ledger.roster.voters.some((voter) => isRecord(voter) && voter.id === id)
+    return isVoter && !isOutweighed(this.#context, this.#layer.attendance)
+  }
+
+  get #isLastGroup(): boolean {
+    const { state } = this.#context.ledger
+    return hasNoDisks(state) && absentVotersOf(state, this.#layer.attendance).length === 0
   }
 
   #stamped(id: number, state: LedgerState): RecordContent {
@@ -265,10 +290,9 @@ export class RecordVoter {
     const stamp = { at: Math.max(0, Math.floor(owner.wallClock())), instance: owner.instance }
     return { id, origin: this.#store.origin, stamp, state }
   }
+}
 
-  #mergeOnce(content: RecordContent): void {
-    if (content === this.#merged) return
-    this.#merged = content
-    this.#layer.merge(content.state)
-  }
+/** Returns a random id of 52 bits that is not 0. */
+function newId(env: Pick<Env, 'random'>): number {
+  return 1 + env.random() * 0x10_0000 + (env.random() % 0x10_0000)
 }

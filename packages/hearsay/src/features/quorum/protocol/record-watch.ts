@@ -107,7 +107,7 @@ export class RecordWatch {
   onWritten(content: RecordContent): void {
     this.onRead(content)
     this.hasSeenRenewal = false
-    if (this.#isOfThisCluster(content)) this.#trustedId = content.id
+    if (this.#isOfThisCluster(content)) this.trust(content)
   }
 
   onFailed(): void {
@@ -115,12 +115,11 @@ export class RecordWatch {
     this.#unchangedSince = Number.POSITIVE_INFINITY
   }
 
-  /** Call it at each step, so that the record stays `own` after the peer that has vouched for it is gone. */
-  review(): void {
-    if (this.content !== undefined && this.#isOwn(this.content)) this.#trustedId = this.content.id
+  /** Keeps the record `own` after the peer that has vouched for it is gone. */
+  trust({ id }: RecordContent): void {
+    this.#trustedId = id
   }
 
-  /** Call it when this process takes another identity. */
   distrust(): void {
     this.#trustedId = 0
   }
