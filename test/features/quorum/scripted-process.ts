@@ -111,6 +111,7 @@ export class ScriptedProcess {
       machine,
       group: hasDirectory ? String(this.instance) : '',
       isOpen: true,
+      isLeaseOnly: false,
       role: this.#role,
       unfitness: this.isLeaving ? UNFITNESS.gone : UNFITNESS.none,
     }

@@ -412,7 +412,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     if (hasChanged) this.#machine = { ...machine, isWitness }
     const isDone = this.#role === ROLES.member && this.#need !== 'lease'
     const unfitness = Math.max(this.#unfitness, isDone ? UNFITNESS.leaving : UNFITNESS.none)
-    return { machine: this.#machine, group, isOpen: state === 'open', role: this.#role, unfitness }
+    return { machine: this.#machine, group, isOpen: state === 'open', role: this.#role, unfitness, isLeaseOnly: false }
   }
 
   #findings(): Problem[] {

@@ -1,7 +1,10 @@
 import { expect, it } from 'vitest'
 import { type Candidate, chooseVoters } from './choose-voters.ts'
 
-/** `a1` and `a2` share the host `a`. `w` is a witness, and a trailing `!` marks a machine that is leaving. */
+/**
+ * `a1` and `a2` share the host `a`. `w` is a witness, a capital letter only needs a lease, and a trailing `!` marks a machine
+ * that is leaving.
+ */
 function candidates(text: string): Candidate[] {
   return text.split(' ').map((name, id) => ({
     id,
@@ -13,6 +16,7 @@ function candidates(text: string): Candidate[] {
     createdAt: id,
     isWitness: name.startsWith('w'),
     record: 0,
+    isLeaseOnly: /^[A-Z]/.test(name),
     unfitness: name.endsWith('!') ? 2 : 0,
   }))
 }
@@ -26,6 +30,12 @@ it.each([
   ['w a b', 'w a b'],
   ['w a', 'a'],
   ['w', ''],
+  ['P Q', 'P Q'],
+  ['P a', 'a'],
+  ['P1 P2 a', 'a'],
+  ['P a!', 'P'],
+  ['P Q a', 'P Q a'],
+  ['P Q R S T U a b', 'P Q R a b'],
   ['a! b', 'b'],
   ['a! b!', 'a! b!'],
 ])('chooses among "%s" the voters "%s"', (pool, voters) => {

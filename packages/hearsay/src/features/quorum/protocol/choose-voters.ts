@@ -9,6 +9,8 @@ export interface Candidate extends Machine {
   readonly zone: string
   /** How unfit the machine is, such as one that is leaving. Only the fittest vote. */
   readonly unfitness: number
+  /** See `Status.isLeaseOnly`. */
+  readonly isLeaseOnly: boolean
   /** The id of the record that all of its processes can use, or 0. */
   readonly record: number
 }
@@ -17,11 +19,12 @@ export interface Candidate extends Machine {
  * Returns who should vote, oldest first, and the record last. The voters are spread over zones and hosts, and their number
  * is odd unless it is two. Witnesses are fewer than half of them. The result is empty if no candidate can hold keys.
  */
-export function chooseVoters(current: readonly Voter[], candidates: readonly Candidate[]): Machine[] {
+export function chooseVoters(current: readonly Voter[], offers: readonly Candidate[]): Machine[] {
+  const candidates = withLeaseOnlyWitnesses(offers)
   const best = Math.min(...candidates.flatMap(({ isWitness, unfitness }) => (isWitness ? [] : unfitness)))
   const holders = candidates.filter(({ isWitness, unfitness }) => !isWitness && unfitness === best)
   const pool = [...holders, ...candidates.filter(({ isWitness, unfitness }) => isWitness && unfitness === 0)]
-  const hosts = pool.filter((one, i) => pool.findIndex((other) => isSameMachine(one, other)) === i).length
+  const hosts = countHosts(pool)
   const room = Math.min(hosts > 2 ? hosts : pool.length, 2 * holders.length - 1, MAX_VOTERS)
   const machines = pick(current, pool, room === 2 ? 2 : room - 1 + (room % 2))
   if (holders.every(({ record }) => record === 0)) return machines
@@ -38,6 +41,21 @@ export function chooseVoters(current: readonly Voter[], candidates: readonly Can
   return machines
 }
 
+/**
+ * With fewer than three hosts, the loss of one can stop the quorum. That must be a host with keys, so the machines that only
+ * need a lease are then mere witnesses.
+ */
+function withLeaseOnlyWitnesses(candidates: readonly Candidate[]): readonly Candidate[] {
+  const fit = candidates.filter(({ unfitness }) => unfitness === 0)
+  const hasKeeper = fit.some(({ isWitness, isLeaseOnly }) => !isWitness && !isLeaseOnly)
+  if (!hasKeeper || countHosts(fit) > 2) return candidates
+  return candidates.map((one) => (one.isLeaseOnly ? { ...one, isWitness: true } : one))
+}
+
+function countHosts(machines: readonly Candidate[]): number {
+  return machines.filter((one, i) => machines.findIndex((other) => isSameMachine(one, other)) === i).length
+}
+
 /** Returns some candidates, oldest first. */
 function pick(current: readonly Voter[], candidates: readonly Candidate[], size: number): Candidate[] {
   const pool = [...candidates]
@@ -46,6 +64,7 @@ function pick(current: readonly Voter[], candidates: readonly Candidate[], size:
     Number(one.isWitness && 2 * (chosen.filter(({ isWitness }) => isWitness).length + 1) > size),
     chosen.filter((other) => isSameMachine(one, other)).length,
     chosen.filter(({ zone }) => zone === one.zone).length,
+    Number(one.isLeaseOnly),
     Number(!current.some(({ id }) => id === one.id)),
     Number(one.isWitness),
     -one.storage,

@@ -49,6 +49,11 @@ export class Lease {
     return this.#granted === undefined ? 0 : this.remainingOf(this.#granted)
   }
 
+  /** The time since the last round that a quorum of the present voters has answered, in milliseconds. */
+  get ageMs(): number {
+    return this.#granted === undefined ? Number.POSITIVE_INFINITY : Math.max(0, this.#owner.leaseMs - this.remainingMs)
+  }
+
   /** Numbers the unbroken periods with a lease. It is 0 in the state `none`. */
   get term(): number {
     return this.state === 'none' ? 0 : this.#term

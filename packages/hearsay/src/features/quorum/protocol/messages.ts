@@ -44,6 +44,8 @@ export interface Status {
   readonly isOpen: boolean
   readonly role: number
   readonly unfitness: number
+  /** Whether it is a member only for the `partition` option, so that no map, singleton or ring needs its machine. */
+  readonly isLeaseOnly: boolean
   /** Whether a quorum has answered it, or a process of its directory whose place it has taken in a reload. */
   readonly hasHadLease: boolean
   /** Whether it has no disk and no quorum, and copies that may be old. No other cluster yields to it then. */
@@ -194,6 +196,7 @@ const EXCHANGE_FIELDS = {
       isOpen: FLAG,
       role: UINT,
       unfitness: UINT,
+      isLeaseOnly: FLAG,
       hasHadLease: FLAG,
       isStranded: FLAG,
       isCopy: FLAG,

@@ -98,14 +98,17 @@ export class Proposer {
     const now = env.now()
     const candidates = new Map<number, Candidate>()
     const { records } = this.#advisers.attendance
-    const add = ({ machine, role, unfitness: own }: Description, zone: string, isTrusted: boolean): void => {
+    const add = (
+      { machine, role, unfitness: own, isLeaseOnly }: Description,
+      zone: string,
+      isTrusted: boolean,
+    ): void => {
       const isVoter = voters.some(({ id }) => id === machine.id)
       const unfitness = role === ROLES.idle ? UNFITNESS.gone : own
       if (role === ROLES.client || (!isVoter && (!isTrusted || unfitness === UNFITNESS.gone))) return
       const best = candidates.get(machine.id)
-      if (best !== undefined && (best.unfitness - unfitness || Number(best.isWitness) - Number(machine.isWitness)) <= 0)
-        return
-      candidates.set(machine.id, { ...machine, zone, unfitness, record: records.get(machine.id) ?? 0 })
+      const candidate = { ...machine, zone, unfitness, isLeaseOnly, record: records.get(machine.id) ?? 0 }
+      if (best === undefined || byFitness(candidate, best) < 0) candidates.set(machine.id, candidate)
     }
     add(this.#context.self(), this.#zone, true)
     for (const { id, status, zone, heardAt, joinedAt } of peers.known) {
@@ -298,6 +301,12 @@ export class Proposer {
     const sinceOf = ({ id }: Machine): number => roster.voters.find((one) => one.id === id)?.since ?? number
     return { ...roster, number, voters: machines.map((one) => ({ ...one, since: sinceOf(one) })) }
   }
+}
+
+/** Orders the processes of one machine. The first one speaks for it. */
+function byFitness(a: Candidate, b: Candidate): number {
+  const byRole = Number(a.isWitness) - Number(b.isWitness) || Number(a.isLeaseOnly) - Number(b.isLeaseOnly)
+  return a.unfitness - b.unfitness || byRole
 }
 
 /** Returns whether a group takes the missing voters' place by itself. */

@@ -126,7 +126,7 @@ export class QuorumLayer implements Layer<QuorumMessage> {
       })
     this.grounds = new Grounds(context, this.lease, this.attendance, this.regrowth, this.record)
     const advisers = { lease: this.lease, attendance: this.attendance, grounds: this.grounds }
-    this.proposer = new Proposer(context, advisers, members.locationOf(env.self).zone)
+    this.proposer = new Proposer(context, advisers, zoneOf(members.locationOf(env.self)))
     this.requester = new Requester(context, {
       ...advisers,
       proposer: this.proposer,
@@ -304,7 +304,7 @@ export class QuorumLayer implements Layer<QuorumMessage> {
   }
 
   get #self(): Description {
-    const { machine, group, isOpen, role, unfitness } = this.#own as OwnStatus
+    const { machine, group, isOpen, role, unfitness, isLeaseOnly } = this.#own as OwnStatus
     return {
       machine,
       group,
@@ -312,6 +312,7 @@ export class QuorumLayer implements Layer<QuorumMessage> {
       isOpen,
       role,
       unfitness: Math.max(unfitness, this.#acceptor.isSick ? UNFITNESS.sick : UNFITNESS.none),
+      isLeaseOnly,
       cluster: this.ledger.roster.id,
       branch: this.ledger.roster.takeover?.below ?? 0,
       hasHadLease: this.requester.rounds.answered > 0 || this.#inheritance.isHeir,
@@ -335,7 +336,7 @@ export class QuorumLayer implements Layer<QuorumMessage> {
   }
 
   #onMemberJoined(id: PeerId): void {
-    const { zone } = this.#members.locationOf(id)
+    const zone = zoneOf(this.#members.locationOf(id))
     this.peers.byId.set(id, new Peer(id, this.#members.instanceOf(id) ?? 0, zone, this.#env.now()))
   }
 
@@ -529,6 +530,11 @@ export class QuorumLayer implements Layer<QuorumMessage> {
     if (summary !== this.#reported) this.#env.emit({ type: 'change' })
     this.#reported = summary
   }
+}
+
+/** Two regions are two zones, even if their members name none, or the same. */
+function zoneOf({ region, zone }: MemberLocation): string {
+  return `${region}/${zone}`
 }
 
 /** A status is most of a renewal's bytes. */
