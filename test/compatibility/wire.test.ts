@@ -8,7 +8,7 @@ import { type WireFixture, wireFormats } from './wire-formats.ts'
 /** The protocols of a release that the current version no longer speaks. The changelog must say how to upgrade. */
 const DROPPED: Readonly<Record<string, readonly string[]>> = {
   '0.6.0': ['partition', 'replication', 'ring'],
-  '0.7.0': ['quorum'],
+  '0.7.0': ['partition', 'quorum'],
 }
 
 function messagesOf(version: string): WireFixture[] {

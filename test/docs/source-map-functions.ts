@@ -166,8 +166,8 @@ export const REQUIRED_FUNCTIONS: Readonly<Record<string, readonly string[]>> = {
     'hearsay/src/features/federation/failover lookUp',
   ],
   'Partition detection': [
-    'hearsay/src/features/partition/protocol/partition-guard #quorumStatus',
-    'hearsay/src/features/partition/protocol/partition-guard #emitLinkChanges',
+    'hearsay/src/features/partition/majority update',
+    'hearsay/src/features/partition/protocol/partition-monitor #updateLinks',
   ],
   'Partition healing': [
     'hearsay/src/features/partition/protocol/healing addReturned',

@@ -27,10 +27,7 @@ import {
   digestOf,
 } from '../../packages/hearsay/src/features/cross-validation/protocol.ts'
 import { AUDIT_PROTOCOL, EVIDENCE_PROTOCOL } from '../../packages/hearsay/src/features/evidence/protocol/protocol.ts'
-import {
-  PARTITION_TAGS,
-  type PartitionMessage,
-} from '../../packages/hearsay/src/features/partition/protocol/messages.ts'
+import { PARTITION_TAGS } from '../../packages/hearsay/src/features/partition/protocol/messages.ts'
 import { PARTITION_PROTOCOL } from '../../packages/hearsay/src/features/partition/protocol/protocol.ts'
 import { PAYLOADS_TAGS } from '../../packages/hearsay/src/features/payloads/protocol/messages.ts'
 import { PAYLOADS_PROTOCOL } from '../../packages/hearsay/src/features/payloads/protocol/protocol.ts'
@@ -126,7 +123,6 @@ export function decodeEnvelope(bytes: Uint8Array): Envelope {
   return readEnvelope(bytes, BY_ID, addresses)
 }
 
-type Row = Tagged<PartitionMessage, typeof PARTITION_TAGS.request>['sightings'][number]['record']
 type Tagged<M, T> = M extends { readonly tag: infer U } ? (T extends U ? M : never) : never
 
 function of<M extends Message, T extends M['tag']>(
@@ -162,7 +158,6 @@ const sender = { store: uint, status: uint }
 const exchange = { ...sender, requestId: uint }
 const keyRange = { from: topic, to: topic }
 const few = <T>(item: fc.Arbitrary<T>): fc.Arbitrary<T[]> => fc.array(item, { maxLength: 8 })
-const configuration = fc.record({ id: uint, number: uint, members: few(uint) })
 const bucket = fc.record({ index: fc.integer({ min: -(2 ** 51), max: 2 ** 51 }), weight: float })
 const group = fc.record({ by: fc.constantFrom('zone', 'tag:role'), name: fc.constantFrom('', 'web') })
 const share = fc.record({
@@ -177,21 +172,13 @@ const row = {
   instanceId: uint,
   peer,
   beat: uint,
-  agreed: uint,
-  highest: uint,
-  votes: few(uint),
-  isRefused: flag,
+  isFormed: flag,
+  hasMajority: flag,
   links: few(fc.record({ instanceId: uint, isReachable: flag })),
 }
 const data = fc.record({ round: uint, isConnected: flag, replicas: uint, unrepaired: uint, unverified: uint })
-const rows = fc.oneof(fc.record(row), fc.record({ ...row, data })) as fc.Arbitrary<Row>
+const rows = fc.record({ ...row, data })
 const sightings = { from: uint, sightings: few(fc.record({ record: rows, ageMs: float })) }
-const configurations = {
-  ...sightings,
-  agreed: configuration,
-  proposed: few(configuration),
-  ended: few(fc.record({ instanceId: uint, hasLeft: flag, ageMs: uint })),
-}
 const ballot = fc.record({ number: uint, digest: uint })
 const viewMembers = few(fc.record({ name: topic, machine: uint, hasDisk: flag, hasExited: flag }))
 const views = few(fc.record({ ring: topic, promised: ballot, accepted: ballot, members: viewMembers }))
@@ -243,6 +230,7 @@ const quorumExchange = {
     isOpen: flag,
     role: uint,
     unfitness: uint,
+    isLeaseOnly: flag,
     hasHadLease: flag,
     isStranded: flag,
     isCopy: flag,
@@ -286,8 +274,6 @@ export const envelopes: fc.Arbitrary<Envelope> = fc.oneof(
   of(PARTITION_PROTOCOL, PARTITION_TAGS.request, sightings),
   of(PARTITION_PROTOCOL, PARTITION_TAGS.response, sightings),
   of(PARTITION_PROTOCOL, PARTITION_TAGS.more, sightings),
-  of(PARTITION_PROTOCOL, PARTITION_TAGS.configurations, configurations),
-  of(PARTITION_PROTOCOL, PARTITION_TAGS.poll, configurations),
   of(QUORUM_PROTOCOL, QUORUM_TAGS.request, quorumExchange),
   of(QUORUM_PROTOCOL, QUORUM_TAGS.request, { ...quorumExchange, state: ledger, lease: holder }),
   of(QUORUM_PROTOCOL, QUORUM_TAGS.request, { round: uint, digest: uint, lease: holder }),

@@ -29,7 +29,6 @@ export const OPERATIONS: Readonly<Record<string, readonly Operation[]>> = {
     ['POST bootstrap', 'BootstrapResponse', 'Start a cluster without waiting for the seeds'],
     ['POST join', 'JoinResponse', 'Join a cluster', { body: node.joinBody }],
     ['POST leave', 'LeaveResponse', 'Leave the cluster and stop the agent'],
-    ['POST forget-missing', 'ForgetMissingResponse', 'Make the reachable members the only voters'],
     ['POST remove', 'RemoveResponse', 'Remove a failed member', { body: node.removeBody }],
     ['GET tags', 'TagsResponse', "Get the agent's tags"],
     ['PUT tags', 'TagsResponse', 'Replace all tags', { body: node.tagsBody }],

@@ -51,7 +51,6 @@ export type {
   QueryResponseLine,
   ReadyResponse,
   RemoveResponse,
-  ForgetMissingResponse,
   RespondResponse,
   RpcInfo,
   RttResponse,

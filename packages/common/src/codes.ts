@@ -145,7 +145,7 @@ export interface Codes {
    */
   ERR_ENCRYPTED: 'WireError'
   /**
-   * There are more voters than `partition.expected`, so a second majority could form.
+   * More nodes have the `partition` option than `partition.expected`, so a second majority could form.
    * Remedy: Raise `partition.expected` in a rolling deploy.
    */
   ERR_EXPECTED_TOO_LOW: 'warning' | 'finding'
@@ -361,9 +361,8 @@ export interface Codes {
    * This node reaches too few voters, or waits for a seed before it founds a cluster. Its maps, singletons and rings
    * with state do not serve, and work that was cut off may or may not be saved. With the `partition` option, it can
    * also mean that a store has refused a write in a minority.
-   * Remedy: Start the missing machines, or repair the network. If they are dead, run `hearsay take-over`, or for a
-   * store `hearsay forget-missing`. If no cluster exists yet, run `hearsay bootstrap`. Two servers avoid the wait with
-   * `hearsay witness` on a third machine.
+   * Remedy: Start the missing machines, or repair the network. If they are dead, run `hearsay take-over`. If no
+   * cluster exists yet, run `hearsay bootstrap`. Two servers avoid the wait with `hearsay witness` on a third machine.
    */
   ERR_NO_QUORUM: 'HearsayError' | 'warning' | 'finding'
   /**

@@ -12,8 +12,6 @@ import {
 } from '../../../packages/hearsay/src/features/cache/protocol/messages.ts'
 import { CRDT_TAGS } from '../../../packages/hearsay/src/features/crdt/protocol/messages.ts'
 import { CRDT_PROTOCOL } from '../../../packages/hearsay/src/features/crdt/protocol/protocol.ts'
-import { PARTITION_TAGS } from '../../../packages/hearsay/src/features/partition/protocol/messages.ts'
-import { PARTITION_PROTOCOL } from '../../../packages/hearsay/src/features/partition/protocol/protocol.ts'
 import type { QuorumMessage } from '../../../packages/hearsay/src/features/quorum/protocol/messages.ts'
 import { GCounter } from '../../../packages/hearsay/src/index.ts'
 import { SERF_TAGS } from '../../../packages/hearsay/src/membership/serf/messages.ts'
@@ -98,13 +96,14 @@ describe('quorums', () => {
     expect([forged > 0, refused(a) > before, b.quorum.status().hasQuorum]).toEqual([true, true, true])
   })
 
-  it('give a minority neither a majority nor a lease, whatever configuration a member announces', async () => {
+  it('give a minority neither a majority nor keys, whatever voters a member announces', async () => {
     const { net, mallory, a, served, cut } = await split()
     cut()
     await net.advance(20_000)
     mallory.partition?.forgetMissing()
     await net.advance(60_000)
-    expect([a.partition?.view, served(1)]).toMatchObject([{ members: 2, quorumStatus: 'minority' }, 0])
+    expect(a.quorum.status()).toMatchObject({ hasQuorum: true, voters: { length: 2 } })
+    expect([a.partition?.view.quorumStatus, served(1)]).toEqual(['minority', 0])
     a.partition?.forgetMissing() // its own operator may still decide that
     await net.until(() => a.partition?.view.quorumStatus === 'majority' && served(1) > 0, 60_000, 100)
   })
@@ -115,19 +114,15 @@ describe('quorums', () => {
     await expect(net.settle(ready)).rejects.toThrow(/strict mode also needs a majority/)
   })
 
-  it('can be taken from the majority by a false configuration', async () => {
-    const { net, mallory, b, forge } = await split()
-    const agreed = { id: 1, number: 1000, members: [1, 2, 3] }
-    const from = instanceOf(mallory)
-    forge(b, PARTITION_PROTOCOL, {
-      tag: PARTITION_TAGS.configurations,
-      from,
-      sightings: [],
-      agreed,
-      proposed: [],
-      ended: [],
-    })
-    await net.until(() => b.partition?.view.quorumStatus === 'minority', 5000, 100)
+  it('can be taken from the majority by a false takeover', async () => {
+    const { net, mallory, b, cut } = await split()
+    const heal = cut()
+    await net.advance(20_000)
+    await net.settle(mallory.quorum.takeOver())
+    heal()
+    await net.until(() => b.quorum.status().voters.length < 3, 60_000, 1)
+    cut()
+    await net.until(() => b.partition?.view.quorumStatus === 'minority', 15_000, 100)
   })
 })
 

@@ -1,13 +1,12 @@
 import { afterEach, describe, expect, it, vi } from 'vitest'
-import { ConfigurationAgreement } from '../../../packages/hearsay/src/features/partition/protocol/agreement.ts'
 import { Lease } from '../../../packages/hearsay/src/features/quorum/protocol/lease.ts'
 import { CounterRing } from '../../support/counter-ring.ts'
 
-/** Starts four voters with leases, lets one give its lease up, and splits them into halves. */
+/** Starts four members with leases, lets one give its lease and its vote up, and splits them into halves. */
 async function run(checkInvariants: boolean): Promise<void> {
   const cluster = new CounterRing({ checkInvariants })
   const { net } = cluster
-  const start = (name: string) => cluster.start(name, {}, { partition: { expected: 4 } })
+  const start = (name: string) => cluster.start(name, {}, name === 'a' ? {} : { partition: { expected: 3 } })
   const members = [await start('a'), await start('b'), await start('c'), await start('d')] as const
   const nodes = members.map(({ node }) => node)
   await net.settle(Promise.all(members.map(({ ring }) => ring.ready())))
@@ -16,33 +15,18 @@ async function run(checkInvariants: boolean): Promise<void> {
   await net.advance(1000)
   net.partition(nodes.slice(0, 2), nodes.slice(2))
   await net.advance(15_000)
-  expect(nodes.map(({ partition }) => partition?.view.quorumStatus)).toEqual(nodes.map(() => 'minority'))
+  const statuses = nodes.map(({ partition }) => partition?.view.quorumStatus)
+  expect(statuses).toEqual([undefined, 'minority', 'majority', 'majority'])
 }
 
 function violation(rule: string): object {
   return { code: 'ERR_INVARIANT', message: expect.stringContaining(rule) }
 }
 
-/** Makes a majority accept two of the four voters. */
-function acceptHalf(): void {
-  vi.spyOn(ConfigurationAgreement.prototype, 'isMajority').mockImplementation(function (
-    this: ConfigurationAgreement,
-    some,
-  ) {
-    const { members } = this.agreed
-    return members.length === 0 ? some.size === 4 : 2 * members.filter((id) => some.has(id)).length >= members.length
-  })
-}
-
 afterEach(() => void vi.restoreAllMocks())
 
 describe('the invariants of the voters', () => {
   it('hold without a bug', () => run(true))
-
-  it('stop a node that takes half of the voters for a majority', async () => {
-    acceptHalf()
-    await expect(run(false)).rejects.toMatchObject(violation('a majority has more than half of the voters'))
-  })
 
   it('find a lease that outlives its release, if the expensive ones are on', async () => {
     vi.spyOn(Lease.prototype, 'release').mockReturnValue()

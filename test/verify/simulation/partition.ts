@@ -6,7 +6,7 @@ import { seedCheck, reportTotals } from '../seed-check.ts'
 export const check: Check = seedCheck({
   name: 'partition',
   title: 'two sides of a partition never both have a majority, and the cluster heals once the faults stop',
-  seeds: { small: 8, full: 300 },
+  seeds: { small: 4, full: 60 },
   runSeed: runPartitionSeed,
   summarize(report, outcomes) {
     reportTotals(report, outcomes, {

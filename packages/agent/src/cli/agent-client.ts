@@ -22,7 +22,6 @@ import type {
   LeaveResponse,
   LogLevel,
   LogLevelResponse,
-  ForgetMissingResponse,
   MembersResponse,
   ProbesResponse,
   PublishResponse,
@@ -409,10 +408,6 @@ export class AgentClient {
 
   remove(name: string, options: RemoveOptions & { readonly wan?: boolean | undefined }): Promise<RemoveResponse> {
     return this.#request('POST', 'remove', { name, ...options })
-  }
-
-  forgetMissing(): Promise<ForgetMissingResponse> {
-    return this.#request('POST', 'forget-missing', {})
   }
 
   async leave(): Promise<LeaveResponse> {

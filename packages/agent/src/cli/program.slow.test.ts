@@ -13,7 +13,6 @@ const GROUPS = {
     'leave',
     'remove',
     'take-over',
-    'forget-missing',
     'quarantine',
     'tags',
     'keys',

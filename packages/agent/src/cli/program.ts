@@ -30,7 +30,6 @@ const COMMAND_GROUPS: Readonly<Record<string, Readonly<Record<string, CommandLoa
     leave: async () => (await import('./commands/leave.ts')).leaveCommand(),
     remove: async () => (await import('./commands/remove.ts')).removeCommand(),
     'take-over': async () => (await import('./commands/take-over.ts')).takeOverCommand(),
-    'forget-missing': async () => (await import('./commands/forget-missing.ts')).forgetMissingCommand(),
     quarantine: async () => (await import('./commands/quarantine.ts')).quarantineCommand(),
     tags: async () => (await import('./commands/tags.ts')).tagsCommand(),
     keys: async () => (await import('./commands/keys.ts')).keysCommand(),

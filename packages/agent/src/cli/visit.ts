@@ -9,7 +9,7 @@ import type { Visit, VisitFlags } from './visitor.ts'
 /** The commands that are about the cluster, and so need no agent of their own host. */
 const COMMANDS = [
   ['members', 'doctor', 'diff-views', 'ping', 'reach', 'monitor', 'ui'],
-  ['why', 'remove', 'take-over', 'forget-missing', 'bootstrap'],
+  ['why', 'remove', 'take-over', 'bootstrap'],
   ['topics', 'subscribe', 'publish', 'stores', 'store', 'map', 'ring'],
 ].flat()
 /** The subcommands of `store` that are about one agent's replica. */

@@ -55,8 +55,8 @@ it("writes only what the store's codec can read", async () => {
 })
 
 // regression: visitor-writes-in-a-minority, advice-cannot-be-followed-without-an-agent
-it("writes nothing in a minority, and can follow the doctor's advice", async () => {
-  const options = { bind: '127.0.0.1:0', key: KEY, partition: { expected: 2 }, plugins: [store()] } as const
+it("writes nothing without a majority, and can follow the doctor's advice", async () => {
+  const options = { bind: '127.0.0.1:0', key: KEY, partition: { expected: 3 }, plugins: [store()] } as const
   await using first = await createNode({ ...options, name: 'first' })
   const second = await createNode({ ...options, name: 'second', join: first.address })
   const config = await first.store('config', { codec: 'text', policy: 'read-only-minority' })
@@ -66,13 +66,14 @@ it("writes nothing in a minority, and can follow the doctor's advice", async () 
     (await visit('store', 'set', 'k', 'v', '--store', 'config')).code,
     config.get('k')?.value,
   ]
-  await waitUntil('there is a majority', hasMajority)
+  await waitUntil('it has joined', () => first.member('second')?.status === 'alive')
   await second.close()
-  await waitUntil('it has failed', () => !hasMajority() && first.member('second')?.status === 'failed')
+  await waitUntil('it has failed', () => first.member('second')?.status === 'failed')
+  await waitUntil('it reports the wait', () => first.findings().some(({ code }) => code === 'ERR_NO_QUORUM'))
   expect(await set()).toEqual([6, undefined])
   expect(await visit('why', 'second')).toMatchObject({ code: 0, stdout: expect.stringContaining('second') })
-  expect((await visit('forget-missing')).code).toBe(0)
-  await waitUntil('there is a majority again', hasMajority)
+  expect((await visit('take-over', '--force')).code).toBe(0)
+  await waitUntil('there is a majority', hasMajority)
   expect(await set()).toEqual([0, 'v'])
   expect((await visit('remove', 'second')).code).toBe(0)
   await waitUntil('it is removed', () => first.member('second')?.status !== 'failed')

@@ -185,12 +185,12 @@ function checkPartition({ partition, comparison }: Findings): CheckOutcome {
   if (quorumStatus === 'minority')
     return failed(
       `this node is in a minority of the ${members} members${detail}`,
-      'Check the network between the two sides; if the missing members have stopped for good, run hearsay forget-missing',
+      'Check the network between the two sides; if the missing members have stopped for good, run hearsay take-over',
     )
   if (quorumStatus === 'forming')
     return warning(
       'fewer members have joined than expected',
-      'Start the remaining members; if there are none, run hearsay forget-missing',
+      'Start the remaining members; if there are none, run hearsay take-over',
     )
   if (brokenLinks.length > 0)
     return warning(

@@ -25,7 +25,7 @@ const storeList = list(
   }),
 )
 
-const recovery = v.object({ started: v.optional(v.boolean()), forgotten: v.optional(list(text(128))) })
+const recovery = v.object({ started: v.optional(v.boolean()) })
 
 /** The findings in a member's response. */
 export const findingList: v.GenericSchema<unknown, readonly Finding[]> = v.pipe(
@@ -87,20 +87,23 @@ export async function assertMayWrite(node: HearsayNode, store: string): Promise<
 }
 
 /**
- * Asks the members to run `bootstrap` or `forget-missing`, and combines their results. An agent runs these actions on
- * its own node. A visitor (a node that joins briefly to run a command) has no vote, so it must ask the members.
+ * Asks the members to run `bootstrap`, and returns whether one has started a cluster. An agent runs it on its own node.
+ * A visitor (a node that joins briefly to run a command) has no vote, so it must ask the members.
  * @throws {HearsayError} `ERR_OUTCOME_UNKNOWN` if a member has not answered.
  */
-export async function recoverMembers(
-  node: HearsayNode,
-  action: 'bootstrap' | 'forget-missing',
-): Promise<{ started: boolean; forgotten: string[] | undefined }> {
-  const { answers, silent } = await askMembers(node, VISITOR_METHODS.recover, action, recovery)
+export async function bootstrapMembers(node: HearsayNode): Promise<boolean> {
+  const { answers, silent } = await askMembers(node, VISITOR_METHODS.recover, 'bootstrap', recovery)
   if (silent.length > 0)
     throw new HearsayError('ERR_OUTCOME_UNKNOWN', `${silent.join(', ')} did not answer: run "hearsay doctor"`)
-  const lists = answers.flatMap(([, { forgotten }]) => (forgotten === undefined ? [] : [forgotten]))
-  const forgotten = lists.length === 0 ? undefined : [...new Set(lists.flat())]
-  return { started: answers.some(([, { started }]) => started), forgotten }
+  return answers.some(([, { started }]) => started)
+}
+
+/**
+ * Tells the members that an operator has taken over, so that those with the `partition` option stop waiting for the
+ * expected number of nodes. Returns the members that have not answered.
+ */
+export async function announceTakeOver(node: HearsayNode): Promise<readonly string[]> {
+  return (await askMembers(node, VISITOR_METHODS.recover, 'accept-size', recovery)).silent
 }
 
 /**

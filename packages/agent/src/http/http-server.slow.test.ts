@@ -89,10 +89,10 @@ describe('the HTTP API', () => {
   })
 
   it('is not ready until it has its vote', async () => {
-    const agent = await start({ partition: { expected: 1, settleMs: 600_000 } })
+    const agent = await start({ partition: { expected: 2, settleMs: 600_000 } })
     await agent.node.catalog.ready()
     expect((await call(agent, 'GET', 'health/ready')).body).toMatchObject({ reason: 'the agent has no vote yet' })
-    await call(agent, 'POST', 'forget-missing', {})
+    agent.node.partition?.forgetMissing()
     await waitUntil('it is ready', async () => (await call(agent, 'GET', 'health/ready')).status === 200)
   })
 

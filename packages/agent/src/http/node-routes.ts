@@ -1,9 +1,9 @@
 import { createRequire } from 'node:module'
 import type { FastifyInstance, FastifyReply } from 'fastify'
 import type { HearsayNode, LeaveResult, NodeEvent } from 'hearsay'
-import { badOption, isVisitor } from 'hearsay-common'
+import { isVisitor } from 'hearsay-common'
 import type { AgentStores } from '../agent-stores.ts'
-import { isKnownToMembers, recoverMembers, takeInventory } from '../diagnosis/inventory.ts'
+import { isKnownToMembers, bootstrapMembers, takeInventory } from '../diagnosis/inventory.ts'
 import { addDnsRoutes } from '../dns/dns-routes.ts'
 import type { DnsServer } from '../dns/dns-server.ts'
 import { encodeText } from '../encode-text.ts'
@@ -43,7 +43,6 @@ import {
   type OpenApiDocument,
   type PublishResponse,
   type RemoveResponse,
-  type ForgetMissingResponse,
   type RttResponse,
   SCHEMA,
   type StatsResponse,
@@ -158,7 +157,7 @@ function addWriteRoutes(http: FastifyInstance, agent: RouteTarget): void {
     return node.join(addresses, { replay }).then((result) => ({ schema: SCHEMA, ...result }))
   })
   http.post('/v1/hearsay/bootstrap', async (): Promise<BootstrapResponse> => {
-    if (isVisitor(node.name)) return { schema: SCHEMA, started: (await recoverMembers(node, 'bootstrap')).started }
+    if (isVisitor(node.name)) return { schema: SCHEMA, started: await bootstrapMembers(node) }
     const started = [node.bootstrap(), agent.wan?.bootstrap()].includes(true)
     return { schema: SCHEMA, started }
   })
@@ -167,18 +166,6 @@ function addWriteRoutes(http: FastifyInstance, agent: RouteTarget): void {
     return { schema: SCHEMA, ...node.sendEvent(name, decodePayload(payload), { coalesce }) }
   })
   http.post('/v1/hearsay/remove', (request) => remove(agent, request.body))
-  http.post('/v1/hearsay/forget-missing', async (): Promise<ForgetMissingResponse> => {
-    if (isVisitor(node.name)) {
-      const { forgotten } = await recoverMembers(node, 'forget-missing')
-      if (forgotten !== undefined) return { schema: SCHEMA, forgotten }
-      throw badOption('no member is a voter, because all lack the "partition" option')
-    }
-    const { partition } = node
-    if (partition === undefined) throw badOption('this agent has no voters, because it lacks the "partition" setting')
-    const forgotten = partition.view.missing
-    partition.forgetMissing()
-    return { schema: SCHEMA, forgotten }
-  })
   http.post(
     '/v1/hearsay/leave',
     (): Promise<LeaveResponse> => agent.leave().then((result) => ({ schema: SCHEMA, left: true, ...result })),

@@ -115,7 +115,7 @@ describe('the OpenAPI document', () => {
     await call(a, 'POST join', { addresses: [b.node.address, '127.0.0.1:1'] })
     await callMessageRoutes(a, b)
     await callStoreRoutes(a)
-    await call(a, 'POST forget-missing')
+    a.node.partition?.forgetMissing()
     await waitUntil('a has its vote', () => a.node.partition?.isReady === true)
     await waitUntil('a has probed b', () => a.node.coordinate('b') !== undefined)
     const reads = 'members tags coordinates rtt?a=b stores keys status info stats why?node=b&all=true views view?of=b'

@@ -151,12 +151,6 @@ export interface RemoveResponse extends Versioned {
   readonly unlisted?: true
 }
 
-/** The response to `POST forget-missing`. */
-export interface ForgetMissingResponse extends Versioned {
-  /** The names of the voters that were missing. */
-  readonly forgotten: readonly string[]
-}
-
 /** The response to `POST leave`. */
 export interface LeaveResponse extends Versioned, LeaveResult {
   readonly left: true

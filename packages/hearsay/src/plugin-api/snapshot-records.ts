@@ -1,15 +1,5 @@
 import type { Plugin } from '../node/plugin.ts'
 
-/** The name and the `host:port` address of a node. */
-export type Identity = readonly [name: string, address: string]
-
-/** The voters that a node last knew. */
-export interface SavedVoters {
-  readonly self: Identity
-  /** The members of the adopted configuration, and those of each open proposal. */
-  readonly configurations: readonly (readonly Identity[])[]
-}
-
 /** The manual quarantines and exemptions. `endsAt` is in milliseconds since the Unix epoch. */
 export interface SavedQuarantines {
   readonly quarantined: readonly { readonly name: string; readonly reason: string; readonly endsAt: number }[]
@@ -26,11 +16,10 @@ interface SnapshotRecord<T> {
 
 /** The values that other plugins keep in the snapshot. */
 export interface SnapshotRecords {
-  readonly voters: SnapshotRecord<SavedVoters>
   readonly quarantines: SnapshotRecord<SavedQuarantines>
 }
 
 /** An internal plugin through which the `snapshot` plugin stores the values of other plugins. */
 export function snapshotRecords(): Plugin<SnapshotRecords> {
-  return { name: 'snapshot-records', isInternal: true, setup: () => ({ voters: {}, quarantines: {} }) }
+  return { name: 'snapshot-records', isInternal: true, setup: () => ({ quarantines: {} }) }
 }

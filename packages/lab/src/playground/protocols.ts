@@ -111,7 +111,7 @@ const PARTITION_GUARD = flag(
   'partitionGuard',
   'Partition guard',
   false,
-  'Nodes detect that they are in a minority, and then reject writes and give up their keys. The first quorum takes about 10 s to form.',
+  'Nodes detect that they are in a minority, and then reject writes and give up their keys.',
 )
 
 const OVERLAY = { nodes: { default: 60, max: 1000 }, latencyMs: 100, maxMessages: 200, lies: ['withhold'] } as const

@@ -240,10 +240,14 @@ describe('hearsay remove', () => {
   })
 })
 
-describe('hearsay forget-missing', () => {
+describe('hearsay take-over', () => {
   it('starts a cluster with fewer agents than expected', async () => {
-    const { node, httpAddress = '' } = await start('alone', { partition: { expected: 3 } })
-    expect(await runCli(['forget-missing', '--http', httpAddress])).toEqual({ code: 0, stdout: '', stderr: '' })
+    const { node } = await start('alone', { partition: { expected: 3 } })
+    await node.ready()
+    const command = ['take-over', '--join', node.address]
+    expect(await runCli(command)).toMatchObject({ stdout: expect.stringContaining('it knows no voters') })
+    expect(node.partition?.view.quorumStatus).toBe('forming')
+    expect((await runCli([...command, '--force'])).code).toBe(0)
     await waitUntil('it has a majority', () => node.partition?.view.quorumStatus === 'majority')
   })
 })

@@ -1,7 +1,7 @@
 import { HearsayError, type HearsayNode } from 'hearsay'
 import { escapeForTerminal, VISITOR_METHODS } from 'hearsay-common'
 import * as v from 'valibot'
-import { takeInventory } from '../../diagnosis/inventory.ts'
+import { announceTakeOver, takeInventory } from '../../diagnosis/inventory.ts'
 import { findDivision, nameVoter, surveyQuorum, voterList } from '../../diagnosis/quorum-survey.ts'
 import { SCHEMA } from '../../http/responses.ts'
 import type { Agent } from '../../index.ts'
@@ -34,7 +34,10 @@ export async function runTakeOver({ visitor: { node }, force = false, json = fal
   const unanswered = escapeForTerminal(`${silent.join(', ')} did not answer: run "hearsay doctor"`)
   if (chosen === undefined) {
     if (silent.length > 0) throw new CliError(EXIT.partial, unanswered)
-    throw new CliError(EXIT.notFound, 'no reachable member keeps keys or runs a singleton: start the application first')
+    throw new CliError(
+      EXIT.notFound,
+      'no reachable member keeps keys, runs a singleton or has the partition option: start the application first',
+    )
   }
   const division = findDivision(candidates)
   if (division !== undefined) {
@@ -47,7 +50,7 @@ export async function runTakeOver({ visitor: { node }, force = false, json = fal
     .filter(({ code, advice }) => advice.includes('take-over') && (code !== 'ERR_NO_QUORUM' || missing.length === 0))
     .map(({ message }) => message)
   if (chosen.voters.length === 0 && !chosen.hasQuorum)
-    problems.push(`${chosen.member}: it knows no voters, and waits for its seeds`)
+    problems.push(`${chosen.member}: it knows no voters, and waits for its seeds or for the expected members`)
   const finish = (tookOver: boolean): void => {
     if (json) output.json({ schema: SCHEMA, tookOver, member: chosen.member, missing, problems })
   }
@@ -67,6 +70,8 @@ export async function runTakeOver({ visitor: { node }, force = false, json = fal
   }
   await takeOver(node, chosen.member)
   say(`${chosen.member} has taken over. A machine that returns discards its copies.`)
+  const unaware = await announceTakeOver(node)
+  if (unaware.length > 0) say(`${unaware.join(', ')} did not answer: run "hearsay doctor" to see whether they serve.`)
   finish(true)
 }
 

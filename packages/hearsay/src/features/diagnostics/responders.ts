@@ -98,8 +98,9 @@ export function describeNode(context: PluginContext, part: string, caller: strin
 }
 
 /**
- * Runs `hearsay bootstrap`, `hearsay take-over` or `hearsay forget-missing` on this node at the request of a visitor (a
- * node that joins briefly to run a command). Returns the result as JSON.
+ * Runs `hearsay bootstrap` or `hearsay take-over` on this node at the request of a visitor (a node that joins briefly to
+ * run a command). One member takes over, and all then get `accept-size`, because in strict mode they do not take that
+ * member's word for it. Returns the result as JSON.
  */
 export async function recover(
   context: PluginContext,
@@ -114,14 +115,11 @@ export async function recover(
     log(context, { visitor: caller }, 'a visitor has declared the missing machines dead')
     return JSON.stringify(await voting.takeOver())
   }
-  if (action !== 'forget-missing' || partition === undefined) return '{}'
-  const forgotten = partition.view.missing.slice(0, MAX_DESCRIBED)
-  log(context, { visitor: caller, forgotten }, 'a visitor has declared the missing voters gone')
-  partition.forgetMissing()
-  return JSON.stringify({ forgotten })
+  if (action === 'accept-size') partition?.acceptSize()
+  return '{}'
 }
 
-/** `context.use()` would add the quorum to every node, and to every bundle. */
+/** `context.use()` would add the quorum to every node. */
 function votingOf(node: BaseNode): Voting | undefined {
   return 'quorum' in node ? (node.quorum as Voting) : undefined
 }

@@ -16,8 +16,8 @@ export type { PartitionPolicy } from './protocol/options.ts'
 export interface PartitionPluginOptions {
   /**
    * Enables partition detection: the node tracks whether it is in the majority. See {@link PartitionApi.partition}. Set
-   * this option on every voting member. `expected` is the initial number of voters. Members without this
-   * option receive no partition detection traffic. Default: disabled.
+   * this option on every member that must know that. The node then takes part in the quorum, like one with a sharded map.
+   * `expected` is the initial number of such members. Default: disabled.
    */
   readonly partition?: PartitionSettings | undefined
 }

@@ -4,13 +4,13 @@ import type { HealingReport, PartitionSettings } from './partition-api.ts'
 import { type DataNetwork, dataNetwork, type DataNode } from '../../../../../test/support/data-node.ts'
 import { useOneHost } from '../../../../../test/support/one-host.ts'
 
-/** Creates nodes n0, n1, … and waits until all have a quorum. */
+/** Creates nodes n0, n1, … and waits until all have a quorum, and their votes. */
 async function formed(net: DataNetwork, size: number, settings: Partial<PartitionSettings> = {}): Promise<DataNode[]> {
   const partition: PartitionSettings = { expected: size, policy: 'read-only-minority', ...settings }
   const nodes: DataNode[] = []
   for (let i = 0; i < size; i++)
     nodes.push(await net.createNode({ name: `n${i}`, join: i === 0 ? [] : 'n0', partition }))
-  await net.until(() => nodes.every((node) => node.partition?.view.quorumStatus === 'majority'))
+  await net.until(() => nodes.every((node) => node.partition?.isReady))
   return nodes
 }
 
@@ -98,6 +98,28 @@ describe('partition detection', () => {
     expect(cuts).toEqual([{ from: 'n0', to: 'n1', isOneWay: true, isBroken: true }])
   })
 
+  it('reports broken links with their directions, and keeps every majority', async () => {
+    const net = dataNetwork({ loss: 0.05 })
+    const nodes = await formed(net, 5)
+    const [a, b, c, d, e] = nodes as [DataNode, DataNode, DataNode, DataNode, DataNode]
+    const changes: boolean[] = []
+    const views: unknown[] = []
+    e.on('linkBroken', ({ isBroken }) => changes.push(isBroken))
+    for (const node of nodes) node.on('partition', (view) => views.push(view))
+    net.partitionOneWay([a], [b])
+    net.partition([c], [d])
+    await net.advance(60_000)
+    for (const { partition } of nodes) {
+      const links = Object.groupBy(partition?.view.brokenLinks ?? [], ({ isOneWay }) => (isOneWay ? 'one' : 'both'))
+      expect(links.one).toEqual([{ from: 'n0', to: 'n1', isOneWay: true }])
+      expect(links.both?.map(({ from, to }) => [from, to].sort())).toEqual([['n2', 'n3']])
+    }
+    net.heal()
+    await net.advance(30_000)
+    expect(nodes.flatMap(({ partition }) => partition?.view.brokenLinks)).toEqual([])
+    expect([changes.at(-1), views]).toEqual([false, []])
+  })
+
   it('does not count a departed member as unreachable, and restores writes after forgetMissing()', async () => {
     const net = dataNetwork()
     const nodes = await formed(net, 5)
@@ -105,12 +127,12 @@ describe('partition detection', () => {
     await net.advance(20_000)
     const [a, b, ...others] = nodes.slice(0, 4) as [DataNode, DataNode, ...DataNode[]]
     expect(a.partition?.view).toEqual({ quorumStatus: 'majority', members: 4, missing: [], brokenLinks: [] })
-    for (const node of others) await node.close()
+    for (const node of [b, ...others]) net.cutPower(node)
     await net.advance(30_000)
-    expect(writers([a, b])).toEqual([])
+    expect(writers([a])).toEqual([])
     a.partition?.forgetMissing()
     await net.advance(10_000)
-    expect(writers([a, b])).toEqual(['n0', 'n1'])
+    expect(a.partition?.view).toEqual({ quorumStatus: 'majority', members: 1, missing: [], brokenLinks: [] })
   })
 
   it('passes member names to a custom policy and ignores members without the option', async () => {
@@ -129,8 +151,8 @@ describe('partition detection', () => {
   // regression: quorum-never-returns-after-two-crashes
   it.each([
     { fault: 'crash', replacements: 2, hosts: 'one host', writers: 3 },
-    { fault: 'crash', replacements: 2, hosts: 'other hosts, where a firewall can refuse', writers: 0 },
-    { fault: 'crash', replacements: 1, hosts: 'one host', writers: 0 },
+    { fault: 'crash', replacements: 2, hosts: 'other hosts', writers: 3 },
+    { fault: 'crash', replacements: 0, hosts: 'other hosts', writers: 1 },
     { fault: 'cutPower', replacements: 2, hosts: 'one host', writers: 0 },
   ] as const)('has $writers writers after two times $fault and $replacements new nodes on $hosts', async (expected) => {
     if (expected.hosts === 'one host') useOneHost()
@@ -144,21 +166,18 @@ describe('partition detection', () => {
     await net.advance(40_000)
     expect(writers(net.nodes)).toHaveLength(expected.writers)
     if (expected.writers === 0) {
-      expect(findings()).toMatchObject([{ advice: expect.stringContaining('node.partition.forgetMissing()') }])
+      expect(findings()).toMatchObject([{ advice: expect.stringContaining('hearsay take-over') }])
       survivor.partition?.forgetMissing()
       await net.until(() => writers(net.nodes).length === net.nodes.length, 10_000, 100)
     }
     expect(findings()).toEqual([])
   })
 
-  it('does not replace members whose refusals only some nodes see', async () => {
-    useOneHost()
+  it('does not replace members that have crashed behind a partition', async () => {
     const net = dataNetwork()
-    const lost = (await formed(net, 3)).slice(1)
-    const partition = { expected: 3, policy: 'read-only-minority' } as const
+    const [survivor, ...lost] = (await formed(net, 3)) as [DataNode, ...DataNode[]]
+    net.partition([survivor], lost)
     for (const node of lost) net.crash(node)
-    await net.createNode({ join: 'n0', partition })
-    net.partition([await net.createNode({ join: 'n0', partition })], lost)
     await net.advance(40_000)
     expect(writers(net.nodes)).toEqual([])
   })
@@ -193,6 +212,64 @@ describe('partition detection', () => {
     net.cutPower(c)
     await net.advance(180_000)
     expect([warnings, a.findings(), b.findings()]).toEqual([[], [], []])
+  })
+
+  it('keeps the majority of a pair while one node is paused for longer than a lease', async () => {
+    const net = dataNetwork()
+    const [a, b] = (await formed(net, 2)) as [DataNode, DataNode]
+    const views: unknown[] = []
+    a.on('partition', (view) => views.push(view))
+    net.block(b, 10_000)
+    await net.advance(9500)
+    expect([a.quorum?.valueOf(), writers([a])]).toMatchObject([{ term: 0 }, ['n0']])
+    await net.advance(10_000)
+    expect(views).toEqual([])
+  })
+
+  it('accepts no writes when two nodes without disks are split, and on one side when four are', async () => {
+    for (const size of [2, 4]) {
+      const net = dataNetwork()
+      const nodes = await formed(net, size)
+      net.partition(nodes.slice(0, size / 2), nodes.slice(size / 2))
+      await net.advance(60_000)
+      expect(writers(nodes)).toHaveLength(size === 2 ? 0 : 2)
+    }
+  })
+
+  it('keeps its majority without the region of its oldest nodes', async () => {
+    const net = dataNetwork()
+    const partition = { expected: 7, policy: 'read-only-minority' } as const
+    const regions = ['eu', 'eu', 'eu', 'us', 'us', 'ap', 'ap']
+    const nodes = await net.createCluster(7, (i) => ({ name: `n${i}`, region: regions[i], partition }))
+    await net.advance(20_000)
+    net.partition(nodes.slice(0, 3), nodes.slice(3))
+    await net.advance(20_000)
+    expect(writers(nodes)).toEqual(['n3', 'n4', 'n5', 'n6'])
+  })
+
+  it('keeps its majority through successive power cuts, and the restarted nodes cannot form another', async () => {
+    const net = dataNetwork()
+    const nodes = await formed(net, 5)
+    const lost = nodes.slice(0, 3)
+    for (const node of lost) {
+      net.cutPower(node)
+      await net.advance(25_000)
+    }
+    net.partition(lost, nodes.slice(3))
+    for (const node of lost) await net.restart(node)
+    await net.advance(120_000)
+    expect(writers(net.nodes)).toEqual(['n3', 'n4'])
+  })
+
+  it('keeps its majority when most members leave at once', async () => {
+    const net = dataNetwork()
+    const nodes = await formed(net, 7)
+    const staying = nodes.splice(5)
+    const views: unknown[] = []
+    for (const node of staying) node.on('partition', (view) => views.push(view))
+    await net.settle(Promise.all(nodes.map((node) => node.leave())))
+    await net.advance(40_000)
+    expect([views, writers(staying), staying[0]?.partition?.view.members]).toEqual([[], ['n5', 'n6'], 2])
   })
 
   it('may not write in the tick in which a long pause ends', async () => {

@@ -18,11 +18,15 @@ describe('a rolling restart', () => {
 
   it('does not send more with each replacement', async () => {
     const cluster = await RollingCluster.form(1)
+    const countDatagrams = async (): Promise<number> => {
+      expect(await cluster.finish()).toEqual([])
+      const before = cluster.net.counters.datagramsSent
+      await cluster.net.advance(10_000)
+      return cluster.net.counters.datagramsSent - before
+    }
+    const atFirst = await countDatagrams()
     for (let i = 0; i < 20; i++) await cluster.replace({ count: 2, pauseMs: 0, keepsName: true, keepsAddress: true })
-    expect(await cluster.finish()).toEqual([])
-    const before = cluster.net.counters.datagramsSent
-    await cluster.net.advance(10_000)
-    expect((cluster.net.counters.datagramsSent - before) / 50).toBeLessThan(6)
+    expect(await countDatagrams()).toBeLessThan(1.1 * atFirst)
   })
 
   it('keeps its majority if two members have just crashed', async () => {

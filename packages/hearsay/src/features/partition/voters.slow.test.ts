@@ -4,7 +4,7 @@ import { ring, singleton } from '../../plugins.ts'
 import { virtualNetwork } from '../../testing/index.ts'
 import { useOneHost } from '../../../../../test/support/one-host.ts'
 
-type StartOptions = Pick<NodeOptions, 'name' | 'join' | 'partition' | 'pauseToleranceMs' | 'snapshot'>
+type StartOptions = Pick<NodeOptions, 'name' | 'join' | 'partition' | 'pauseToleranceMs' | 'snapshot' | 'dataDir'>
 
 /** Creates a network whose nodes each have a quorum ring, a quorum singleton and probes. */
 function votingCluster(partition: NonNullable<NodeOptions['partition']>, seed = 1, loss = 0) {
@@ -55,6 +55,11 @@ function votingCluster(partition: NonNullable<NodeOptions['partition']>, seed = 
 /** A node of a {@link votingCluster}. */
 type VotingNode = ReturnType<typeof votingCluster>['net']['nodes'][number]
 type Three = [VotingNode, VotingNode, VotingNode]
+
+function inMajority(nodes: readonly VotingNode[]): string[] {
+  return nodes.filter(({ partition }) => partition?.view.quorumStatus === 'majority').map(({ name }) => name)
+}
+
 const KEYS = Array.from({ length: 40 }, (_, i) => `account-${i}`)
 
 describe('a node that is ready', () => {
@@ -245,11 +250,12 @@ describe('a cluster whose size differs from expected', () => {
   it('names the call that lets it start with fewer nodes', async () => {
     const { net, start, runners, warnings } = votingCluster({ expected: 3 })
     const [a] = [await start(), await start()]
-    await net.advance(40_000)
-    const advice = expect.stringMatching(/forgetMissing\(\).*hearsay forget-missing/)
+    await net.advance(60_000)
+    const advice = expect.stringMatching(/hearsay take-over.*forgetMissing\(\)/)
     expect([a.findings(), warnings]).toMatchObject([[{ code: 'ERR_NO_QUORUM', advice }], [advice, advice]])
+    expect(runners()).toHaveLength(1) // only strict mode makes a singleton wait
     a.partition?.forgetMissing()
-    await net.until(() => runners().length === 1, 10_000, 100)
+    await net.until(() => net.nodes.every(({ partition }) => partition?.view.quorumStatus === 'majority'), 3000, 100)
   })
 
   it.each([{}, { snapshot: '/snapshot' }])('reports each extra voter that outlasts a deploy (%o)', async (options) => {
@@ -267,14 +273,13 @@ describe('a cluster whose size differs from expected', () => {
 describe('voters that are down for longer than forgetMs', () => {
   // regression: quorum-after-an-hour
   it.each(['restart', 'are replaced'])('restore the majority when they %s', async (how) => {
-    useOneHost()
     const { net, grow, start, runners } = votingCluster({ expected: 3, forgetMs: 30_000 })
     const [a, ...lost] = (await grow(3)) as Three
-    for (const node of lost) net.crash(node)
+    for (const node of lost) net.cutPower(node)
     await net.advance(50_000)
-    expect([...(a.partition?.view.missing ?? [])].sort()).toEqual(['n1', 'n2'])
+    expect(a.partition?.view.missing).toEqual(['n1', 'n2'])
     for (const node of lost) await (how === 'restart' ? net.restart(node) : start())
-    await net.until(() => runners().length === 1, 60_000, 100)
+    await net.until(() => runners().length === 1 && a.partition?.view.quorumStatus === 'majority', 60_000, 100)
   })
 })
 
@@ -302,9 +307,9 @@ describe('the third of three voters', () => {
   })
 })
 
-describe('nodes that restart with snapshots', () => {
+describe('nodes that restart with data directories', () => {
   const join = ['10.0.0.0:7946', '10.0.0.1:7946', '10.0.0.2:7946']
-  const options = { join, snapshot: '/snapshot' }
+  const options = { join, dataDir: '/data' }
 
   /** Grows a cluster from three to five nodes, and cuts the power of the three seeds one by one. */
   async function loseSeeds() {
@@ -329,11 +334,11 @@ describe('nodes that restart with snapshots', () => {
         await net.restart(node)
       await net.advance(50_000)
     }
-    expect([runners().length, overlapMs()]).toEqual([1, 0])
+    expect([runners().length, overlapMs(), inMajority(net.nodes)]).toEqual([1, 0, ['n3', 'n4']])
     expect(net.nodes.find(({ name }) => name === 'n2')?.findings()).toContainEqual({
       code: 'ERR_NO_QUORUM',
-      message: expect.stringMatching(/n3, n4|n4, n3/),
-      advice: expect.stringContaining('forgetMissing()'),
+      message: expect.stringMatching(/n3 .*, n4 /),
+      advice: expect.stringContaining('hearsay take-over'),
     })
     // Otherwise an orchestrator would never start the others.
     await net.until(() => net.nodes.every((node) => appOf(node).bareProbes.ready().ok), 60_000, 50)
@@ -352,30 +357,24 @@ describe('nodes that restart with snapshots', () => {
     expect([runners().length, overlapMs()]).toEqual([1, 0])
   })
 
-  it.each(['refuse connections on this host', 'are forgotten'])('form a majority if those voters %s', async (how) => {
-    if (how !== 'are forgotten') useOneHost()
+  it('form a majority if those voters are forgotten', async () => {
     const { net, seeds, others, runners } = await loseSeeds()
     for (const node of others) net.crash(node)
     for (const node of seeds) await net.restart(node)
     await net.advance(50_000)
-    if (how === 'are forgotten') {
-      expect(runners()).toEqual([]) // a firewall could have refused
-      net.nodes[0]?.partition?.forgetMissing()
-    }
-    await net.until(() => runners().length === 1, 10_000, 100)
+    expect([runners(), inMajority(net.nodes)]).toEqual([[], []])
+    net.nodes[0]?.partition?.forgetMissing()
+    await net.until(() => runners().length === 1 && inMajority(net.nodes).length === 3, 10_000, 100)
   })
 
   it('form a majority after a power cut, without one machine and those that were lost before', async () => {
-    const { net, grow, runners } = votingCluster({ expected: 3 })
+    const { net, grow } = votingCluster({ expected: 4 })
     const nodes = await grow(6, options)
     for (const node of nodes.splice(4)) net.cutPower(node)
     await net.advance(25_000)
     for (const node of nodes) net.cutPower(node)
     for (const node of nodes.slice(1)) await net.restart(node)
-    await net.until(() => net.nodes.every(({ partition }) => partition?.view.quorumStatus === 'majority'), 60_000, 100)
-    expect(runners()).toEqual([]) // the missing machine is a seed, and may know the cluster
-    net.nodes[0]?.bootstrap()
-    await net.until(() => runners().length === 1, 10_000, 100)
+    await net.until(() => inMajority(net.nodes).length === 3, 60_000, 100)
   })
 })
 
@@ -391,13 +390,5 @@ describe('two clusters', () => {
     await net.until(() => runners().length < 2, 1000, 50)
     await net.until(() => net.nodes.every(({ partition }) => partition?.view.members === 6), 3000, 50)
     await net.until(() => runners().length === 1, 10_000, 50)
-  })
-
-  it('do not form within settleMs of the moment at which the nodes are ready', async () => {
-    const { net, start } = votingCluster({ expected: 1 })
-    const node = await start({ name: 'seed', join: 'seed' })
-    await net.settle(node.ready())
-    await net.advance(4900)
-    expect(node.partition?.view.quorumStatus).toBe('forming')
   })
 })

@@ -1,6 +1,5 @@
 import { checkNoOptions } from 'hearsay-common'
 import type { Plugin } from '../../node/plugin.ts'
-import { partition } from '../partition/index.ts'
 import type { QuorumApi } from './api.ts'
 import { Voting } from './voting.ts'
 
@@ -9,20 +8,10 @@ export { TAKE_OVER } from './describe.ts'
 export type { Need } from './protocol/requester.ts'
 export type { Voting } from './voting.ts'
 
-/** The plugin behind `node.quorum`. Rings, maps and witnesses install it. */
+/** The plugin behind `node.quorum`. Rings, maps, witnesses and the `partition` option install it. */
 export const quorum: Plugin<{ readonly quorum: Voting }> = {
   name: 'quorum',
-  setup(context) {
-    const guard = context.use(partition()).partition
-    const voting = new Voting(context)
-    if (guard !== undefined) voting.offerAsWitness('also')
-    guard?.connect({
-      awaitFormerVoters: (names) => voting.awaitFormerVoters(names),
-      // A failure leaves the finding `ERR_NO_QUORUM` in place.
-      onForgetMissing: () => void (voting.mayTakeOver && !voting.hasQuorum && voting.takeOver().catch(() => {})),
-    })
-    return { quorum: voting }
-  },
+  setup: (context) => ({ quorum: new Voting(context) }),
 }
 
 /**
@@ -39,7 +28,7 @@ export function witness(...none: []): Plugin<QuorumApi> {
   return {
     name: 'witness',
     setup(context) {
-      context.use(quorum).quorum.offerAsWitness('only')
+      context.use(quorum).quorum.offerAsWitness()
       return {} as QuorumApi
     },
   }

@@ -8,8 +8,6 @@ import { type Machine, STORAGES } from './protocol/roster.ts'
 
 /** Finds the seeds and members that may belong to a cluster of which this node has not heard. */
 export class Unheard {
-  /** The members of this node's former cluster that have not answered. */
-  formerVoters: readonly string[] = []
   readonly #context: Context
   readonly #layer: QuorumLayer
   readonly #peers: ProtocolPeers
@@ -47,7 +45,6 @@ export class Unheard {
     return [
       ...membership.seeding.unanswered(own.storage !== STORAGES.memory),
       ...this.#peers.incompatible,
-      ...this.formerVoters,
       ...silent.filter(isDecisive).map(({ name }) => name),
     ]
   }
@@ -61,7 +58,7 @@ export class Unheard {
     const { membership } = this.#context
     const { processes, serving } = this.#layer.attendance
     const seeds = membership.seeding.silent()
-    const mayBeRunning = seeds === undefined || this.#peers.incompatible.length + this.formerVoters.length > 0
+    const mayBeRunning = seeds === undefined || this.#peers.incompatible.length > 0
     const areDiskless = [own, ...processes.map(({ machine }) => machine)].every(isDiskless)
     if (!this.#hasWaited || mayBeRunning || !areDiskless) return false
     const silent = new Set([...seeds, ...this.#silent.map(({ peer }) => membership.addressOf(peer))])

@@ -48,6 +48,17 @@ import { Unheard } from './unheard.ts'
  */
 const DEPARTURE = { handoverMs: 2000, verdictMs: 10_000, recordMs: 1000, goodbyeMs: 300 } as const
 
+/** The `partition` option, which needs a lease for as long as its node runs. */
+export interface LeaseUser {
+  /** Returns why no cluster may be founded for it yet. A ring that needs a lease founds one regardless. */
+  obstacle(): Problem | undefined
+  /** Called when this node has taken over. */
+  onTakeOver(): void
+}
+
+/** Why the others may still count on the vote of a machine that has left. */
+export type FailedHandover = 'timeout' | 'no-peer'
+
 /** This node's part in the quorum. The members that are not part of {@link Quorum} are for rings and maps. */
 export class Voting implements Quorum, QuorumLease, ViewRegister {
   readonly gaps: LeaseGaps
@@ -66,15 +77,20 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
   readonly #leaseLeftMs: number
   /** The machine in this node's last status. It is replaced only when a field changes. */
   #machine: Machine
-  #need: Need = 'none'
+  readonly #departure = Promise.withResolvers<FailedHandover | undefined>()
+  #leaseUser: LeaseUser | undefined
+  /** The need of the open rings. */
+  #ringNeed: Need = 'none'
+  /** Whether a ring has needed a lease. It is never cleared. */
+  #hasServedRings = false
   /** When the need last ceased to be `none`, by the host's `now()`. */
   #neededAt = 0
   /** Once it is `member`, it stays so. */
   #role: number = ROLES.idle
   /** It never decreases. */
   #unfitness: number = UNFITNESS.none
-  /** Whether the node offers its machine as a voter without keeping keys, and whether it runs only for that. */
-  #witness: 'no' | 'also' | 'only' = 'no'
+  /** Whether the node offers its machine as a voter without keeping keys. */
+  #isWitness = false
   #hasJoined = false
   /** Whether a quorum has answered this node under its present identity. */
   #hadQuorum = false
@@ -115,7 +131,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
             usedSeconds: () => this.#attachment.usedSeconds,
             isListed: () => this.#listing.isListed,
             isOnlyLiveListed: () => this.#listing.isOnlyLive,
-            isOnlyWitness: () => this.#witness === 'only',
+            isOnlyWitness: () => this.#isWitness,
             isRemoved: (name) => serf.layer.isPruned(name),
           },
           client,
@@ -146,6 +162,26 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     // After a step of the wall clock, no timer notifies the layer that the lease has ended.
     if (lease.isOverdue) this.#context.host.afterCallback(() => this.#update())
     return lease.term
+  }
+
+  /** The time since a quorum last answered this node, in milliseconds. It is infinite while the node stands back. */
+  get leaseAgeMs(): number {
+    return this.#layer.phase === 'active' ? this.#layer.lease.ageMs : Number.POSITIVE_INFINITY
+  }
+
+  /** The number of machines that have had a lease, and have not been given up. */
+  get machineCount(): number {
+    return this.#layer.ledger.machines.remaining.filter(({ witness }) => witness === '').length
+  }
+
+  /** Whether this node has given its lease up for good. */
+  get hasRetired(): boolean {
+    return this.#layer.phase === 'retired'
+  }
+
+  /** Resolves at the end of {@link depart}. */
+  get departed(): Promise<FailedHandover | undefined> {
+    return this.#departure.promise
   }
 
   get knowsAllHolders(): boolean {
@@ -237,6 +273,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     const { voters } = this.status()
     if (incompatible.length > 0) return describeOtherVersions(incompatible)
     if (voters.length > 0) return describeMissing(this.#layer, voters, this.#machine)
+    if (this.#obstacle !== undefined) return this.#obstacle
     const veto = this.#record?.veto
     if (veto !== undefined) return veto
     const unheard = this.#unheard.list(this.#machine)
@@ -263,14 +300,19 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     const { proposer } = this.#layer
     this.#context.assertOpen()
     if (!this.mayTakeOver)
-      throw new HearsayError('ERR_NO_QUORUM', 'only a member that keeps keys, or runs a singleton, can take over')
+      throw new HearsayError(
+        'ERR_NO_QUORUM',
+        'only a member that keeps keys, runs a singleton or has the partition option can take over',
+      )
     const before = this.#layer.ledger.roster
     proposer.order = 'take over'
     this.#context.membership.seeding.stopWaiting()
     this.#update()
     try {
-      if (await this.#waiters.wait(() => proposer.order === undefined && this.term > 0, { signal, timeoutMs }))
+      if (await this.#waiters.wait(() => proposer.order === undefined && this.term > 0, { signal, timeoutMs })) {
+        this.#leaseUser?.onTakeOver()
         return { missing: describeMissingMachines(this.#layer, this.#machine, before) }
+      }
     } finally {
       proposer.order = undefined
     }
@@ -302,7 +344,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
       const earlier = last
       last = this.#layer.ledger.roster
       const isServing =
-        this.#attachment.state === 'open' && this.#unfitness === UNFITNESS.none && this.#need === 'lease'
+        this.#attachment.state === 'open' && this.#unfitness === UNFITNESS.none && this.#ringNeed === 'lease'
       const hasServedOldCopy = soleVote.onChange(this.machine) && isServing
       if (!discardsCopies(earlier, last) && !hasServedOldCopy) return
       const missing = describeMissingMachines(this.#layer, this.#machine, earlier)
@@ -338,21 +380,26 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
   }
 
   setNeed(need: Need): void {
-    if (need === this.#need) return
-    if (this.#need === 'none') this.#neededAt = this.#context.host.now()
-    this.#need = need
+    if (need === this.#ringNeed) return
+    if (this.#ringNeed === 'none') this.#neededAt = this.#context.host.now()
+    this.#ringNeed = need
+    this.#hasServedRings ||= need === 'lease'
     this.#update()
   }
 
   /** Offers this node's machine as a voter, although the node keeps no keys. Call it during `setup`. */
-  offerAsWitness(purpose: 'also' | 'only'): void {
-    if (this.#witness !== 'only') this.#witness = purpose
+  offerAsWitness(): void {
+    this.#isWitness = true
   }
 
-  /** Keeps this node from founding a cluster while these members of its former cluster have not answered. */
-  awaitFormerVoters(names: readonly string[]): void {
-    if (names.join() === this.#unheard.formerVoters.join()) return
-    this.#unheard.formerVoters = names
+  /** Makes this node a member that needs a lease, whatever its rings need. Call it during `setup`. */
+  requireLease(user: LeaseUser): void {
+    this.#leaseUser = user
+    this.#neededAt = this.#context.host.now()
+  }
+
+  /** Call it when the result of {@link LeaseUser.obstacle} has changed. */
+  review(): void {
     this.#update()
   }
 
@@ -375,7 +422,9 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
       peers.known.some(({ status }) => status.role === ROLES.member && status.unfitness < UNFITNESS.gone)
     const hasSibling = (): boolean => peers.on(this.machine).some(({ status }) => status.unfitness < UNFITNESS.gone)
     const isFree = (): boolean => !ledger.mayVote(this.machine) || hasSibling() || !hasHeir() || this.isCutOff
-    if (this.#role < ROLES.witness || this.#unfitness === UNFITNESS.gone) return
+    if (this.#role < ROLES.witness) return this.#departure.resolve(undefined)
+    if (this.#unfitness === UNFITNESS.gone) return
+    const failure = hasHeir() && !this.isCutOff ? 'timeout' : 'no-peer'
     this.#setUnfitness(UNFITNESS.gone)
     await wait(isFree, DEPARTURE.handoverMs)
     if (ledger.promised.number > 0) await wait(isFree, DEPARTURE.verdictMs)
@@ -386,9 +435,25 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
       if (isRecordIdle()) record.clear()
       await wait(isRecordIdle, DEPARTURE.recordMs)
     }
-    if (this.#context.node.isClosed) return
+    if (this.#context.node.isClosed) return this.#departure.resolve(undefined)
+    const keepsVote = ledger.mayVote(this.machine) && !hasSibling()
+    const isCountedOn = keepsVote && (hasHeir() || this.#context.membership.liveness.silent.length > 0)
     this.retire(isBusy)
     await wait(() => this.#layer.isHeard, DEPARTURE.goodbyeMs)
+    this.#departure.resolve(isCountedOn ? failure : undefined)
+  }
+
+  get #need(): Need {
+    return this.#leaseUser === undefined ? this.#ringNeed : 'lease'
+  }
+
+  /** See `Status.isLeaseOnly`. No ring ends such a node's part in the quorum. */
+  get #isLeaseOnly(): boolean {
+    return this.#leaseUser !== undefined && !this.#hasServedRings
+  }
+
+  get #obstacle(): Problem | undefined {
+    return this.#isLeaseOnly ? this.#leaseUser?.obstacle() : undefined
   }
 
   get #missedMember(): string | undefined {
@@ -396,6 +461,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
   }
 
   #mayFound(hasClaim: boolean): boolean {
+    if (this.#obstacle !== undefined) return false
     if (this.#hasHeardAll && this.#unheard.vetoers.length === 0) return true
     return this.#hasJoined && this.#unheard.areReplaced(this.#machine, hasClaim)
   }
@@ -412,7 +478,8 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     if (hasChanged) this.#machine = { ...machine, isWitness }
     const isDone = this.#role === ROLES.member && this.#need !== 'lease'
     const unfitness = Math.max(this.#unfitness, isDone ? UNFITNESS.leaving : UNFITNESS.none)
-    return { machine: this.#machine, group, isOpen: state === 'open', role: this.#role, unfitness, isLeaseOnly: false }
+    const isOpen = state === 'open'
+    return { machine: this.#machine, group, isOpen, role: this.#role, unfitness, isLeaseOnly: this.#isLeaseOnly }
   }
 
   #findings(): Problem[] {
@@ -473,7 +540,10 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     context.diagnose(() => this.#findings())
     context.use(awaitedMembers()).add(() => layer.attendance.missingWitnesses)
     context.hook('leaving', onLeaving)
-    context.hook('drain', ({ signal }) => (this.#role === ROLES.witness ? this.depart(signal, false) : undefined))
+    context.hook('drain', ({ signal }) =>
+      this.#role === ROLES.witness || this.#isLeaseOnly ? this.depart(signal, false) : undefined,
+    )
+    context.hook('closing', () => void (this.#isLeaseOnly && this.retire(false)))
     lifecycleOf(node).beforeServers.set(this, onLeaving) // the process may be killed before its requests have ended
     lifecycleOf(node).needsRestart = () =>
       this.isCutOff && (this.#attachment.isKnownCopy || this.#missedMember !== undefined)
@@ -493,7 +563,7 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
   /** A node that has had a lease keeps answering for its machine. A witness has nothing to do until there is a cluster. */
   get #nextRole(): number {
     if (this.#need === 'lease' || this.#role === ROLES.member) return ROLES.member
-    if (this.#witness !== 'no' && this.cluster !== 0) return ROLES.witness
+    if (this.#isWitness && this.cluster !== 0) return ROLES.witness
     return this.#need === 'none' ? ROLES.idle : ROLES.client
   }
 
@@ -523,11 +593,11 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     }
     this.#hadQuorum ||= lease.remainingMs > 0
     this.gaps.onChange(this.machine, host.elapsed())
-    if (this.#witness !== 'no' && this.#role < ROLES.witness) this.#update()
+    if (this.#isWitness && this.#role < ROLES.witness) this.#update()
     ledger.markExited(({ machine, hasDisk }) => !hasDisk && ledger.holders.hasExited(machine))
     this.#watchQuorum()
     this.#record?.onChange()
-    this.#explainRoster(this.#role === ROLES.member ? this.#machine : undefined)
+    this.#explainRoster(this.#role === ROLES.member && !this.#isLeaseOnly ? this.#machine : undefined)
     if (this.#hasJoined) this.#attachment.check()
     this.#notify()
   }

@@ -35,10 +35,7 @@ export const ringRegistry: Plugin<RingRegistry> = {
     const calls = context.use(rpc())
     const guard = context.use(partition()).partition
     const voting = context.use(quorum).quorum
-    const setReachable = (peer: PeerId, isReachable: boolean): void => {
-      guard?.setReachable(peer, isReachable)
-      voting.setReachable(peer, isReachable)
-    }
+    const setReachable = (peer: PeerId, isReachable: boolean): void => voting.setReachable(peer, isReachable)
     const isOverruled = (): boolean => guard?.overrulesLease === true
     const maxPauseMs = (): number => context.membership.swim.layer.fatalPauseMs
     const rings = new Map<string, BaseRing>()

@@ -42,7 +42,7 @@ it('reports no loss when all members stop with an empty map', async () => {
   expect([onLoss.mock.calls, results.flatMap(({ unconfirmed }) => unconfirmed)]).toEqual([[], []])
 })
 
-it('lets the last voter of the partition guard report that it leaves behind a partition', async () => {
+it('lets the last voter with the partition option report that it leaves behind a partition', async () => {
   const { net, members, add } = await start(0)
   for (let i = 0; i < 2; i++) await add({}, { partition: { expected: 2 } })
   const [{ node: last }, { node: other }] = members

@@ -1,6 +1,6 @@
 import { parseAddress } from 'hearsay-common'
 import { MAX_WITNESSED_TIME } from '../../core/lamport-clock.ts'
-import type { Identity, SavedQuarantines, SavedVoters } from '../../plugin-api/snapshot-records.ts'
+import type { SavedQuarantines } from '../../plugin-api/snapshot-records.ts'
 
 /** The names of the Lamport clocks in Serf's snapshot format. */
 export const CLOCKS = ['clock', 'event-clock', 'query-clock'] as const
@@ -18,8 +18,6 @@ export class SnapshotState {
   readonly clocks: Record<ClockName, number> = { clock: 0, 'event-clock': 0, 'query-clock': 0 }
   /** Whether the node has left the cluster. The flag is cleared when a member or a Lamport time is recorded. */
   hasLeft = false
-  /** The voters of the `partition` option. Their line is a comment to Serf. */
-  voters: SavedVoters | undefined
   /** An operator's quarantines and exemptions. They are saved as a comment line, and are kept after a leave. */
   quarantines: SavedQuarantines | undefined
   /** The seeds through which the node found the members, separated by tabs. They are saved as a comment line. */
@@ -43,9 +41,6 @@ export class SnapshotState {
       case 'not-alive':
         this.alive.delete(rest)
         return true
-      case '#voters':
-        if (this.#rejoins || !this.hasLeft) this.voters = parseVoters(rest) ?? this.voters
-        return true
       case '#quarantines':
         this.quarantines = parseQuarantines(rest) ?? this.quarantines
         return true
@@ -64,10 +59,9 @@ export class SnapshotState {
   toText(): string {
     const members = [...this.alive].map(([name, address]) => `alive: ${name} ${address}\n`)
     const clocks = CLOCKS.map((name) => `${name}: ${this.clocks[name]}\n`)
-    const voters = this.voters === undefined ? '' : `${votersLine(this.voters)}\n`
     const seeds = this.seeds === undefined ? '' : `#seeds: ${this.seeds}\n`
     const quarantines = this.quarantines === undefined ? '' : `${quarantinesLine(this.quarantines)}\n`
-    return [...members, seeds, voters, quarantines, ...clocks, this.hasLeft ? 'leave\n' : ''].join('')
+    return [...members, seeds, quarantines, ...clocks, this.hasLeft ? 'leave\n' : ''].join('')
   }
 
   #addAlive(rest: string): boolean {
@@ -94,13 +88,7 @@ export class SnapshotState {
     this.hasLeft = true
     if (this.#rejoins) return
     this.alive.clear()
-    this.voters = undefined
   }
-}
-
-/** Returns the line that records the voters. */
-export function votersLine(voters: SavedVoters): string {
-  return `#voters: ${JSON.stringify(voters)}`
 }
 
 /** Returns the line that records the quarantines. */
@@ -113,17 +101,6 @@ function parseQuarantines(text: string): SavedQuarantines | undefined {
     const { quarantined, exempt } = JSON.parse(text) as SavedQuarantines
     const texts = exempt.concat(quarantined.flatMap(({ name, reason }) => [name, reason]))
     return texts.every((one) => typeof one === 'string') ? { quarantined, exempt } : undefined
-  } catch {
-    return undefined
-  }
-}
-
-function parseVoters(text: string): SavedVoters | undefined {
-  const isIdentity = ([name, address]: Identity): boolean => typeof name === 'string' && isAddress(address)
-  try {
-    const { self, configurations } = JSON.parse(text) as SavedVoters
-    const isValid = isIdentity(self) && configurations.every((voters) => voters.every(isIdentity))
-    return isValid ? { self, configurations } : undefined
   } catch {
     return undefined
   }

@@ -8,7 +8,7 @@ import { restartIntent } from '../../plugin-api/restart-intent.ts'
 import { snapshotRecords } from '../../plugin-api/snapshot-records.ts'
 import { deliveryLog } from '../serf/index.ts'
 import { SnapshotFile } from './snapshot-file.ts'
-import { type ClockName, CLOCKS, quarantinesLine, SnapshotState, votersLine } from './snapshot-state.ts'
+import { type ClockName, CLOCKS, quarantinesLine, SnapshotState } from './snapshot-state.ts'
 
 /**
  * The maximum file size, enough for half a million members. The limit protects the node's memory if the path points to
@@ -118,9 +118,7 @@ export class Snapshot {
       if (this.#file === undefined) deliver()
       else this.#file.afterWrite(deliver)
     }
-    const { voters, quarantines } = this.#context.use(snapshotRecords())
-    voters.restored = this.#state.voters
-    voters.save = (saved) => this.#write(votersLine(saved))
+    const { quarantines } = this.#context.use(snapshotRecords())
     quarantines.restored = this.#state.quarantines
     quarantines.save = (saved) => this.#write(quarantinesLine(saved))
     const restart = this.#context.use(restartIntent())
@@ -192,7 +190,7 @@ export class Snapshot {
 
   #write(line: string): void {
     this.#state.apply(line)
-    this.#file?.append(line, /^(alive|#voters|#quarantines): /.test(line)) // a cold start after a power failure needs the members
+    this.#file?.append(line, /^(alive|#quarantines): /.test(line)) // a cold start after a power failure needs the members
   }
 }
 

@@ -3,8 +3,9 @@ import type { LayerEvent } from '../../../core/event.ts'
 import type { InputRejectedEvent } from '../../../core/ports.ts'
 
 /**
- * A node's quorum status. The status is `forming` until the node has learned who the voters are, and which of them it
- * can reach. After that, it is `majority` while the node can reach more than half of them, and `minority` otherwise.
+ * A node's quorum status. The status is `forming` until the node's cluster has had its expected size, and the node has had
+ * the time to reach the voters. After that, it is `majority` while a quorum of the voters renews the node's lease, and
+ * `minority` once none has for `missingAfterMs`.
  */
 export type QuorumStatus = 'forming' | 'majority' | 'minority'
 
@@ -12,16 +13,16 @@ export type QuorumStatus = 'forming' | 'majority' | 'minority'
  * A node's view of the quorum: its status, the unreachable members and the failed links. Members appear by name, or by
  * address if the name is unknown.
  *
- * @typeParam P - How nodes are identified: by peer id inside the protocol, by name in the public API.
+ * @typeParam P - How nodes are identified.
  */
 export interface PartitionView<P = string> {
   readonly quorumStatus: QuorumStatus
-  /**
-   * The number of voting members: the size of the last agreed configuration, minus the members that have left. Members
-   * that were about to become voters count too, if their absence is why this node has no majority.
-   */
+  /** The number of members that count: the reachable nodes with the `partition` option, and the missing members. */
   readonly members: number
-  /** The unreachable members. They may have crashed or be behind a partition; both look the same to this node. */
+  /**
+   * The unreachable members. They may have crashed or be behind a partition; both look the same to this node. A majority
+   * stops listing them after `settleMs`.
+   */
   readonly missing: readonly P[]
   /** The broken links. The members at both ends of each link are still reachable. */
   readonly brokenLinks: readonly BrokenLink<P>[]
@@ -37,10 +38,9 @@ export interface BrokenLink<P = string> {
   readonly isOneWay: boolean
 }
 
-/** Emitted when the quorum status or the set of missing members changes. */
-export interface PartitionEvent extends LayerEvent {
-  readonly type: 'partition'
-  readonly view: PartitionView<PeerId>
+/** Emitted in each period, and whenever else the present instances or their standing may have changed. */
+export interface PresenceEvent extends LayerEvent {
+  readonly type: 'presence'
 }
 
 /** Emitted when a link between two reachable members breaks or recovers. */
@@ -97,43 +97,11 @@ export interface RepairEvent extends LayerEvent {
   readonly isNewRound: boolean
 }
 
-/** Emitted when this node's graceful leave is complete. */
-export interface DepartedEvent extends LayerEvent {
-  readonly type: 'departed'
-}
-
-/** Emitted when this node gains or loses its vote. */
-export interface VoteEvent extends LayerEvent {
-  readonly type: 'vote'
-}
-
-/** Emitted when the voters change, from this node's first vote or majority on. */
-export interface VotersEvent extends LayerEvent {
-  readonly type: 'voters'
-  /** The members that have not ended, for the adopted configuration and for each open proposal. */
-  readonly configurations: readonly (readonly PeerId[])[]
-  readonly hasHadMajority: boolean
-}
-
-/**
- * Asks the runtime to connect to a missing voter. If the connection is refused, the runtime must call
- * `PartitionGuard.onRefused`.
- */
-export interface VoterMissingEvent extends LayerEvent {
-  readonly type: 'voter-missing'
-  readonly instanceId: number
-  readonly peer: PeerId
-}
-
-/** The events that the partition guard emits. */
-export type PartitionGuardEvent =
-  | PartitionEvent
+/** The events that the partition monitor emits. */
+export type PartitionMonitorEvent =
+  | PresenceEvent
   | LinkBrokenEvent
   | HealingEvent
   | HealedEvent
   | RepairEvent
-  | DepartedEvent
-  | VoteEvent
-  | VotersEvent
-  | VoterMissingEvent
   | InputRejectedEvent

@@ -33,14 +33,13 @@ export class Healing {
    */
   step(
     present: readonly InstanceRecord[],
-    members: readonly InstanceId[],
     round: number,
     now: number,
     missing: readonly InstanceRecord[] = [],
   ): HealingProgress[] {
     const updates: HealingProgress[] = []
     const lost = missing.filter(({ instanceId }) => this.#returned.has(instanceId)).length
-    const measured = [membership(present, members, round, lost), ...dataPhases(present, round)]
+    const measured = [membership(present, round, lost), ...dataPhases(present, round)]
     if (lost > 0) this.#phase = 0
     for (const progress of measured.slice(this.#phase)) {
       if (progress.total > 0 && this.#record(progress, now)) updates.push(progress)
@@ -80,24 +79,20 @@ export class Healing {
 const PHASE_COUNT = 3
 
 /**
- * Returns the progress of the membership phase. A node is done when it is in `members` and has reported on repair round
- * `round` or later. An older report does not count, because the node might have opened another store since.
+ * Returns the progress of the membership phase. A node is done when it lists all present nodes as members, shares their
+ * majority if they have one, and has reported on repair round `round` or later. An older report does not count, because
+ * the node might have opened another store since.
  */
-function membership(
-  present: readonly InstanceRecord[],
-  members: readonly InstanceId[],
-  round: number,
-  lost: number,
-): HealingProgress {
-  const agreed = new Set(members)
-  const done = present.filter(
-    ({ instanceId, data }) => agreed.has(instanceId) && (data?.round ?? round) >= round,
-  ).length
+function membership(present: readonly InstanceRecord[], round: number, lost: number): HealingProgress {
+  const needsMajority = present.some(({ hasMajority }) => hasMajority)
+  const isDone = ({ hasMajority, data }: InstanceRecord): boolean =>
+    data.isConnected && data.round >= round && (hasMajority || !needsMajority)
+  const done = present.filter(isDone).length
   return { phase: 'membership', done, total: present.length + lost }
 }
 
 function dataPhases(present: readonly InstanceRecord[], round: number): HealingProgress[] {
-  const states = present.flatMap(({ data }) => (data !== undefined && data.replicas > 0 ? [data] : []))
+  const states = present.flatMap(({ data }) => (data.replicas > 0 ? [data] : []))
   const repaired = states.filter((state) => state.round >= round && state.unrepaired === 0)
   const verified = repaired.filter(({ unverified }) => unverified === 0)
   return [

@@ -2,24 +2,23 @@ import { BoundedMap } from 'hearsay-common'
 import type { PeerPins } from '../../../core/address-book.ts'
 import type { PeerId } from '../../../core/env.ts'
 import { invariant } from '../../../core/invariant.ts'
-import type { AgedRecord, EndedInstance, InstanceId, InstanceRecord } from './messages.ts'
+import type { AgedRecord, InstanceId, InstanceRecord } from './messages.ts'
+import type { PartitionOptions } from './options.ts'
 
-interface InstanceTableLimits {
-  readonly periodMs: number
-  readonly missingAfterMs: number
-  readonly forgetMs: number
-  readonly maxMembers: number
-}
+type Limits = Pick<PartitionOptions, 'periodMs' | 'missingAfterMs' | 'settleMs' | 'forgetMs' | 'maxMembers'>
 
 interface Entry {
   record: InstanceRecord
   /** When the instance wrote the record, estimated as the arrival time minus the record's age. */
   writtenAt: number
-  /** Since when the instance has been present without interruption. */
-  presentSince: number
   /** When the last direct message from the instance arrived. */
   lastDirectAt: number
+  /** Whether the instance has been in this node's member list. It is never cleared. */
+  wasMember: boolean
+  /** When this node lost contact with the instance. It is set until a sweep finds the instance present. */
   missingSince: number | undefined
+  /** Whether this node has had a majority after the instance had been missing for `settleMs`. Its return clears that. */
+  isDismissed: boolean
 }
 
 /** A member that was missing and is reachable again. */
@@ -31,34 +30,20 @@ export interface ReturnedMember {
 
 /**
  * Stores the latest record of every known instance. The table pins each record's peer id so that the id is not
- * recycled. Otherwise this node could be assigned the same id, and would wrongly conclude that it had replaced the
- * record's instance.
+ * recycled. Otherwise a missing member could get another member's name.
  */
 export class InstanceTable {
-  readonly #limits: InstanceTableLimits
+  readonly #limits: Limits
   readonly #entries = new Map<InstanceId, Entry>()
-  /**
-   * The instances that have ended. The value is true if the instance left gracefully. These instances are not in
-   * `#entries`.
-   */
-  readonly #ended: BoundedMap<InstanceId, boolean>
-  /** Maps each recently ended instance to the last time that it was reported as running. */
-  readonly #recentlyEnded: BoundedMap<InstanceId, number>
+  /** The instances that have left. These instances are not in `#entries`. */
+  readonly #left: BoundedMap<InstanceId, true>
   readonly #pins: PeerPins | undefined
-  readonly #isVoter: (instanceId: InstanceId) => boolean
   #inClusterSince = Number.POSITIVE_INFINITY
 
-  /** @param isVoter - A voter is never forgotten, because only its record tells at which address it can be succeeded. */
-  constructor(
-    limits: InstanceTableLimits,
-    pins?: PeerPins,
-    isVoter: (instanceId: InstanceId) => boolean = () => false,
-  ) {
-    this.#isVoter = isVoter
+  constructor(limits: Limits, pins?: PeerPins) {
     this.#pins = pins
     this.#limits = limits
-    this.#ended = new BoundedMap(4 * limits.maxMembers)
-    this.#recentlyEnded = new BoundedMap(limits.maxMembers)
+    this.#left = new BoundedMap(limits.maxMembers)
   }
 
   /**
@@ -66,45 +51,28 @@ export class InstanceTable {
    * replace the record of a missing one.
    */
   merge({ record, ageMs }: AgedRecord, now: number): void {
-    if (this.#isExpired(record.instanceId, ageMs)) return // otherwise peers would keep reminding each other of it
+    if (this.#left.has(record.instanceId)) return
     const known = this.#entries.get(record.instanceId)
-    if (this.hasEnded(record.instanceId)) this.#recentlyEnded.set(record.instanceId, now)
-    else if (known === undefined) this.#add(record, now - ageMs, now)
+    if (known === undefined) this.#add(record, now - ageMs, now)
     else if (record.beat > known.record.beat) {
       if (record.peer !== known.record.peer) {
         this.#pins?.pin(record.peer)
         this.#pins?.unpin(known.record.peer)
       }
       known.record = record
-      this.#refresh(known, now - ageMs)
+      known.writtenAt = Math.max(known.writtenAt, now - ageMs)
     }
   }
 
-  /** Records that an instance has ended permanently, and drops its record. */
-  end({ instanceId, hasLeft, ageMs }: EndedInstance, now: number): void {
-    if (!this.hasEnded(instanceId)) this.#recentlyEnded.set(instanceId, now - ageMs)
-    this.#ended.set(instanceId, hasLeft || this.hasLeft(instanceId))
+  /** Drops the record of an instance that has left, and ignores the copies that peers still relay. */
+  onLeft(instanceId: InstanceId): void {
+    this.#left.set(instanceId, true)
     this.#remove(instanceId)
   }
 
-  /**
-   * Returns the ended instances to report to peers. An ended instance is reported if it ended recently or is in
-   * `voters`.
-   */
-  ended(voters: ReadonlySet<InstanceId>, now: number): EndedInstance[] {
-    const { maxMembers, forgetMs } = this.#limits
-    const instances = [...new Set([...voters, ...this.#recentlyEnded.keys()])].filter((id) => this.hasEnded(id))
-    return instances.slice(0, maxMembers).map((instanceId) => ({
-      instanceId,
-      hasLeft: this.hasLeft(instanceId),
-      ageMs: Math.ceil(now - (this.#recentlyEnded.get(instanceId) ?? now - forgetMs)),
-    }))
-  }
-
-  /** Stops reporting the instances that ended at least `ageMs` ago, unless they are voters. */
-  expireEnded(ageMs: number, now: number): void {
-    for (const [instanceId, at] of this.#recentlyEnded.entries())
-      if (now - at >= ageMs) this.#recentlyEnded.delete(instanceId)
+  /** Accepts an instance's records again. The late leave of its predecessor of the same name may have been taken for its own. */
+  onJoined(instanceId: InstanceId): void {
+    this.#left.delete(instanceId)
   }
 
   /** Records the time at which this node first became part of a cluster. */
@@ -117,7 +85,7 @@ export class InstanceTable {
     const entry = this.#entries.get(instanceId)
     if (entry === undefined) return
     entry.lastDirectAt = now
-    this.#refresh(entry, now)
+    entry.writtenAt = now
   }
 
   /** Makes every record `ms` milliseconds older. Used after the process was paused. */
@@ -132,29 +100,9 @@ export class InstanceTable {
     return this.#entries.get(instanceId)?.record
   }
 
-  /** Returns whether an instance has stopped permanently. */
-  hasEnded(instanceId: InstanceId): boolean {
-    return this.#ended.has(instanceId)
-  }
-
-  hasLeft(instanceId: InstanceId): boolean {
-    return this.#ended.get(instanceId) === true
-  }
-
   /** Returns the milliseconds since the last direct message from an instance. */
   silence(instanceId: InstanceId, now: number): number {
     return now - (this.#entries.get(instanceId)?.lastDirectAt ?? Number.NEGATIVE_INFINITY)
-  }
-
-  /** Returns whether an instance has written a heartbeat at or after `time`. */
-  hasRunSince(instanceId: InstanceId, time: number): boolean {
-    return (this.#entries.get(instanceId)?.writtenAt ?? Number.NEGATIVE_INFINITY) >= time
-  }
-
-  /** Returns whether an instance's heartbeats have covered `ms` without a gap that made it missing. */
-  hasLasted(instanceId: InstanceId, ms: number): boolean {
-    const entry = this.#entries.get(instanceId)
-    return entry !== undefined && entry.writtenAt - entry.presentSince >= ms
   }
 
   /** Returns the records of instances with a recent heartbeat. */
@@ -167,25 +115,41 @@ export class InstanceTable {
     return this.#records((entry) => !this.#isFresh(entry, now))
   }
 
-  /** Returns all records with their ages, for sending to peers. */
-  sightings(now: number): AgedRecord[] {
-    return Array.from(this.#entries.values(), ({ record, writtenAt }) => ({
-      record,
-      ageMs: Math.max(0, now - writtenAt),
-    }))
+  /** Returns the records of the missing members, apart from those that a majority has gone on without. */
+  awaited(now: number): InstanceRecord[] {
+    return this.#records((entry) => entry.wasMember && !this.#isFresh(entry, now) && !entry.isDismissed)
   }
 
-  /** Marks silent instances as missing and removes expired ones. Returns the instances that have come back. */
-  sweep(now: number): ReturnedMember[] {
+  /** Returns the records of the present instances with their ages, for sending to peers. */
+  sightings(now: number): AgedRecord[] {
+    const fresh = [...this.#entries.values()].filter((entry) => this.#isFresh(entry, now))
+    return fresh.map(({ record, writtenAt }) => ({ record, ageMs: Math.max(0, now - writtenAt) }))
+  }
+
+  /**
+   * Marks silent instances as missing, and removes those that will not return. Returns the instances that have come back.
+   * @param majorityAt - When a quorum last confirmed this node's majority.
+   * @param isMember - Returns whether a peer is in this node's member list.
+   */
+  sweep(now: number, majorityAt: number, isMember: (peer: PeerId) => boolean): ReturnedMember[] {
+    const { missingAfterMs, settleMs, forgetMs } = this.#limits
     const returned: ReturnedMember[] = []
+    const inUse = new Set(this.present(now).map(({ peer }) => peer))
     for (const [instanceId, entry] of this.#entries) {
       const { record, writtenAt, missingSince } = entry
-      if (this.#isExpired(instanceId, now - writtenAt)) this.#remove(instanceId)
-      else if (!this.#isFresh(entry, now)) entry.missingSince ??= writtenAt
-      else if (missingSince !== undefined) {
-        returned.push({ instanceId, peer: record.peer, missingMs: writtenAt - missingSince })
+      if (this.#isFresh(entry, now)) {
+        const { peer } = record
+        if (missingSince !== undefined) returned.push({ instanceId, peer, missingMs: writtenAt - missingSince })
+        entry.wasMember ||= isMember(peer)
         entry.missingSince = undefined
+        entry.isDismissed = false
+        continue
       }
+      entry.missingSince ??= writtenAt
+      entry.isDismissed ||= majorityAt - writtenAt >= missingAfterMs + settleMs
+      const hasSuccessor = inUse.has(record.peer)
+      const isForgotten = entry.isDismissed && now - writtenAt >= forgetMs
+      if (!entry.wasMember || hasSuccessor || isForgotten) this.#remove(instanceId)
     }
     return returned
   }
@@ -197,28 +161,20 @@ export class InstanceTable {
 
   checkInvariants(): void {
     invariant(this.#entries.size <= this.#limits.maxMembers, 'the table of instances is bounded')
-    for (const id of this.#entries.keys()) invariant(!this.hasEnded(id), 'an instance that has ended has no record')
-  }
-
-  #isExpired(instanceId: InstanceId, ageMs: number): boolean {
-    return ageMs >= this.#limits.forgetMs && !this.#isVoter(instanceId)
-  }
-
-  #refresh(entry: Entry, writtenAt: number): void {
-    if (!this.#isFresh(entry, writtenAt)) entry.presentSince = writtenAt
-    entry.writtenAt = Math.max(entry.writtenAt, writtenAt)
+    for (const id of this.#entries.keys()) invariant(!this.#left.has(id), 'an instance that has left has no record')
   }
 
   #add(record: InstanceRecord, writtenAt: number, now: number): void {
-    if (this.#entries.size >= this.#limits.maxMembers && !(this.#isFresh({ writtenAt }, now) && this.#evict(now)))
-      return
+    if (!this.#isFresh({ writtenAt }, now)) return
+    if (this.#entries.size >= this.#limits.maxMembers && !this.#evict(now)) return
     this.#pins?.pin(record.peer)
     this.#entries.set(record.instanceId, {
       record,
       writtenAt,
-      presentSince: writtenAt,
       lastDirectAt: Number.NEGATIVE_INFINITY,
+      wasMember: false,
       missingSince: this.#unseenSince(record, writtenAt),
+      isDismissed: false,
     })
   }
 
@@ -226,16 +182,15 @@ export class InstanceTable {
    * Estimates when contact was lost between this node and a newly discovered instance. Returns undefined if either of
    * them is new to the cluster, because then they were never in contact.
    */
-  #unseenSince({ agreed, beat }: InstanceRecord, writtenAt: number): number | undefined {
+  #unseenSince({ isFormed, beat }: InstanceRecord, writtenAt: number): number | undefined {
     const since = Math.max(this.#inClusterSince, writtenAt - beat * this.#limits.periodMs)
-    return agreed > 0 && writtenAt - since > this.#limits.missingAfterMs ? since : undefined
+    return isFormed && writtenAt - since > this.#limits.missingAfterMs ? since : undefined
   }
 
-  /** Makes room by evicting a missing instance, if possible not a voter. Returns whether an instance was evicted. */
+  /** Makes room by evicting a missing instance. Returns whether an instance was evicted. */
   #evict(now: number): boolean {
-    const missing = this.missing(now).map(({ instanceId }) => instanceId)
-    const instanceId = missing.find((id) => !this.#isVoter(id)) ?? missing[0]
-    return instanceId !== undefined && this.#remove(instanceId)
+    const [oldest] = this.missing(now)
+    return oldest !== undefined && this.#remove(oldest.instanceId)
   }
 
   #remove(instanceId: InstanceId): boolean {

@@ -16,12 +16,13 @@ import type { PartitionView } from './events.ts'
  */
 export type PartitionPolicy<P = string> = 'serve' | 'read-only-minority' | ((view: PartitionView<P>) => boolean)
 
-/** Options for the partition guard. */
+/** Options for partition detection. */
 export interface PartitionOptions<P = string> {
   /**
-   * The initial cluster size. The nodes do not agree on a configuration until this many are present. Raise it when
-   * the cluster grows, or this many restarted nodes could form a second cluster: the node then reports
-   * `ERR_EXPECTED_TOO_LOW`. Like all these settings, it can be changed in a rolling deploy.
+   * The initial cluster size. A new cluster has no majority until this many nodes are present. In strict mode, a
+   * majority also needs more than half of this many. Raise it when the cluster grows, or this many restarted nodes could
+   * form a second cluster: the node then reports `ERR_EXPECTED_TOO_LOW`. Like all these settings, it can be changed in a
+   * rolling deploy.
    */
   readonly expected: number
   /** How often a node exchanges heartbeats with its peers, in milliseconds. Default: 1000. */
@@ -29,16 +30,16 @@ export interface PartitionOptions<P = string> {
   /**
    * How long a member may stay silent before it counts as missing, in milliseconds. A heartbeat that arrives through
    * other members counts the same as a direct one. Default: 12000 (twelve periods), which is enough for an update to
-   * reach a thousand nodes.
+   * reach a thousand nodes. A node also keeps its majority for this long after a quorum has last answered it, or until its
+   * lease ends, if that is later.
    */
   readonly missingAfterMs: number
   /**
-   * How long a change must be stable before it takes effect, in milliseconds. The delay applies when the node regains a
-   * majority and when the membership changes. Graceful leaves are not delayed, and a new node gets its vote after
-   * 40% of this time. Default: 5000.
+   * How long a majority still lists a missing member, and how long a new node waits for its lease before it reports a
+   * minority, in milliseconds. Default: 5000.
    */
   readonly settleMs: number
-  /** How long a missing member is remembered once it has no vote, in milliseconds. Default: one hour. */
+  /** How long a missing member is remembered once a majority has gone on without it, in milliseconds. Default: one hour. */
   readonly forgetMs: number
   /** How long healing may take before it is reported as incomplete, in milliseconds. Default: ten minutes. */
   readonly healingTimeoutMs: number

@@ -1,5 +1,4 @@
 import type { PeerId } from '../../../core/env.ts'
-import type { PeerSampler } from '../../../core/ports.ts'
 import type { RepairEvent } from './events.ts'
 import type { InstanceTable } from './instance-table.ts'
 import type { DataState, RepairProgress } from './messages.ts'
@@ -14,19 +13,18 @@ const DISCOVERY_PERIODS = 2
  * If it started earlier, a node would compare data only with its own side of the partition.
  */
 export class RepairRound {
-  readonly #self: PeerId
   readonly #table: InstanceTable
-  readonly #sampler: PeerSampler
-  readonly #options: PartitionOptions<PeerId>
+  readonly #isMember: (peer: PeerId) => boolean
+  readonly #options: PartitionOptions
   #number = 0
   /** When this round's data repair started. Undefined if it has not started yet. */
   #startedAt: number | undefined = Number.NEGATIVE_INFINITY
   #endsAt = Number.NEGATIVE_INFINITY
 
-  constructor(self: PeerId, table: InstanceTable, sampler: PeerSampler, options: PartitionOptions<PeerId>) {
-    this.#self = self
+  /** @param isMember - Returns whether a peer is in this node's member list. */
+  constructor(table: InstanceTable, isMember: (peer: PeerId) => boolean, options: PartitionOptions) {
     this.#table = table
-    this.#sampler = sampler
+    this.#isMember = isMember
     this.#options = options
   }
 
@@ -39,11 +37,9 @@ export class RepairRound {
    * unreachable.
    */
   state(progress: RepairProgress, now: number): DataState {
-    const isConnected = this.#table
-      .present(now)
-      .every(({ peer }) => peer === this.#self || this.#sampler.includes?.(peer) !== false)
+    const isConnected = this.#table.present(now).every(({ peer }) => this.#isMember(peer))
     const hasDiscovered = now - (this.#startedAt ?? now) >= DISCOVERY_PERIODS * this.#options.periodMs
-    const hasLostPeer = this.#table.missing(now).some(({ data }) => data?.round === this.#number)
+    const hasLostPeer = this.#table.missing(now).some(({ data }) => data.round === this.#number)
     const unknown = isConnected && hasDiscovered && !hasLostPeer ? 0 : 1
     return { ...progress, round: this.#number, isConnected, unrepaired: progress.unrepaired + unknown }
   }
@@ -54,10 +50,7 @@ export class RepairRound {
    */
   step(hasReturned: boolean, progress: RepairProgress, now: number): RepairEvent | undefined {
     const present = this.#table.present(now)
-    const latest = Math.max(
-      this.#number,
-      ...[...present, ...this.#table.missing(now)].map(({ data }) => data?.round ?? 0),
-    )
+    const latest = Math.max(this.#number, ...[...present, ...this.#table.missing(now)].map(({ data }) => data.round))
     if (hasReturned || latest > this.#number) {
       this.#number = Math.min(hasReturned ? latest + 1 : latest, MAX_COUNTER - 1)
       this.#startedAt = undefined
@@ -66,8 +59,7 @@ export class RepairRound {
     if (now >= this.#endsAt) return undefined
     if (this.#startedAt !== undefined)
       return progress.unrepaired + progress.unverified > 0 ? { type: 'repair', isNewRound: false } : undefined
-    if (present.some(({ data }) => data !== undefined && !(data.round >= this.#number && data.isConnected)))
-      return undefined
+    if (present.some(({ data }) => !(data.round >= this.#number && data.isConnected))) return undefined
     this.#startedAt = now
     return { type: 'repair', isNewRound: true }
   }
