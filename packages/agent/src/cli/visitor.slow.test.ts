@@ -39,6 +39,12 @@ it('lists the members, stores and rings without an agent', async () => {
   expect(await run('ring', 'map:limits', '--key', 'asha', '--get')).toMatchObject({ code: 0, stdout: '3\n' })
 })
 
+it("ignores the application's witness record, even a file that this user cannot read", async () => {
+  vi.stubEnv('HEARSAY_WITNESS', 'postgres://127.0.0.1:1/shop')
+  vi.stubEnv('HEARSAY_WITNESS_FILE', join(tmpdir(), 'no-such-witness'))
+  expect(await run('members')).toMatchObject({ code: 0, stderr: '' })
+})
+
 it("reads and writes a store under the application's settings, and creates none", async () => {
   const stdout = "{ users: Set(1) { 'asha' }, since: 1970-01-01T00:00:00.000Z }\n"
   expect(await run('store', 'get', 'beta', '--store', 'flags')).toEqual({ code: 0, stdout, stderr: '' })

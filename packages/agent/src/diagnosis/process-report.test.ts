@@ -10,3 +10,12 @@ it('removes secrets from the settings at any depth', () => {
     encrypted: true,
   })
 })
+
+it.each([
+  ['kubernetes:shop', 'kubernetes:shop'],
+  ['postgres://app:secret@db/shop', '(hidden)'],
+  [{ pool: { connectionString: 'postgres://app:secret@db/shop' } }, '(hidden)'],
+])('shows the witness %j as %s', (witness, shown) => {
+  const options = { key: undefined, witness }
+  expect(redactedSettings(options)).toEqual({ witness: shown, encrypted: false })
+})
