@@ -74,7 +74,7 @@ describe('an experiment', () => {
 
 describe('a scenario', () => {
   const ORDER: Readonly<Record<string, RegExp>> = {
-    'partition.yaml': /separates.*suspects.*declares.*no quorum.*rejects the write.*heals.*all 5 nodes.*has a quorum/s,
+    'partition.yaml': /separates.*suspects.*declares.*no quorum.*rejects the write.*heals.*has a quorum.*all 5 nodes/s,
     'rolling-restart.yaml': /n5 is killed.*n5 failed.*n5 join.*n7 loses power.*n7 failed.*agree on the members/s,
     'storm.yaml':
       /control off:.*sends 1000.*suspects.*control on:.*sends 1000.*No node is overloaded.*OFF.*ON.*events delivered [\d.]+ % [\d.]+ %.*Conclusion: .*lowered "false suspicions" from \d+ times to 0 times/s,

@@ -528,8 +528,8 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
       this.#listing.poll()
     })
     membership.seeding.onBootstrap(() => {
-      if (this.cluster !== 0) return false
-      layer.proposer.order ??= 'found'
+      if (this.cluster !== 0 || layer.proposer.order !== undefined) return false
+      layer.proposer.order = 'found'
       wake()
       return this.#role === ROLES.member
     })
