@@ -1,22 +1,31 @@
 import { expect, it } from 'vitest'
+import type { HearsayNode, WitnessRecord } from '../../../packages/hearsay/src/index.ts'
 import { shardedMap, singleton } from '../../../packages/hearsay/src/plugins.ts'
-import { MemoryDisk, MemoryRecord, virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
+import {
+  MemoryDisk,
+  MemoryRecord,
+  type VirtualNetwork,
+  virtualNetwork,
+} from '../../../packages/hearsay/src/testing/index.ts'
+
+type Worker = HearsayNode<readonly [ReturnType<typeof shardedMap>, ReturnType<typeof singleton>]>
+type Server = [Worker, ...Worker[]]
 
 /** Starts two servers. Each has some workers on one data directory, and a request to the record takes `latencyMs`. */
 async function startPair({ workers = 1, latencyMs = 10, isEphemeral = false, skewMs = 0, seed = 1 }) {
   const net = virtualNetwork({ seed, trace: 'off', plugins: [shardedMap(), singleton()] })
   const record = new MemoryRecord()
-  const slowly = async (request) => {
+  const slowly = async <T>(request: () => Promise<T>) => {
     await net.sleep(latencyMs / 2)
     const result = await request()
     await net.sleep(latencyMs / 2)
     return result
   }
-  const witness = {
+  const witness: WitnessRecord = {
     read: () => slowly(() => record.read()),
     compareAndSet: (expected, next) => slowly(() => record.compareAndSet(expected, next)),
   }
-  const servers = { a: [], b: [] }
+  const servers = { a: [], b: [] } as unknown as Record<'a' | 'b', Server>
   for (const [zone, nodes] of Object.entries(servers)) {
     const disk = Object.assign(new MemoryDisk(() => net.now), { isEphemeral })
     const clockOffsetMs = zone === 'a' ? 0 : skewMs
@@ -34,9 +43,9 @@ async function startPair({ workers = 1, latencyMs = 10, isEphemeral = false, ske
 }
 
 /** Returns the time until every node has written and read. */
-async function timeToServe(net, nodes) {
+async function timeToServe(net: Pick<VirtualNetwork, 'now' | 'settle'>, nodes: Server) {
   const startedAt = net.now
-  const serve = async (node) => {
+  const serve = async (node: Server[0]) => {
     await node.shardedMap('sessions').set(node.name, 1)
     return node.shardedMap('sessions').get('user')
   }
@@ -75,7 +84,7 @@ it.each(['older', 'younger'])('one server goes on if only the packets of the %s 
   await net.advance(30_000)
   const serving = [a, b].filter(([node]) => node.quorum.status().hasQuorum)
   expect(serving).toHaveLength(1)
-  expect(await timeToServe(net, serving[0])).toBeLessThan(1000)
+  expect(await timeToServe(net, serving[0] as Server)).toBeLessThan(1000)
 })
 
 it.each([-7000, 25_000, 3_600_000])('works with a clock that is off by %i ms', async (skewMs) => {

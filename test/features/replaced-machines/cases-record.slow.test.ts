@@ -1,14 +1,15 @@
 import { describe, expect, it } from 'vitest'
 import { decodeRecord } from '../../../packages/hearsay/src/features/quorum/record-client.ts'
+import type { HearsayNode, WitnessRecord } from '../../../packages/hearsay/src/index.ts'
 import { shardedMap } from '../../../packages/hearsay/src/plugins.ts'
-import { MemoryRecord, virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
+import { type MemoryDisk, MemoryRecord, virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
 import { ALL_SESSIONS, failuresOf, type Machine, SESSIONS, Site } from './cases-site.ts'
 
 const KEY = Buffer.alloc(32, 1).toString('base64')
 const OTHER_KEY = Buffer.alloc(32, 2).toString('base64')
 
 const votersOf = ({ node }: Machine) => node.quorum.status().voters.map(({ name }) => name)
-const findingsOf = ({ node }: Pick<Machine, 'node'>) =>
+const findingsOf = ({ node }: { node: Pick<HearsayNode, 'findings'> }) =>
   node.findings().map(({ code, message }) => `${code}: ${message}`)
 
 /** Returns access to a record that counts the writes. */
@@ -16,7 +17,7 @@ function spyOn(record: MemoryRecord) {
   const spy = {
     writes: 0,
     read: () => record.read(),
-    compareAndSet(expected, next) {
+    compareAndSet: (expected: string | undefined, next: string) => {
       spy.writes++
       return record.compareAndSet(expected, next)
     },
@@ -32,7 +33,7 @@ async function openPair(storage: 'memory' | 'disk') {
 }
 
 /** Starts a machine of another installation, which reaches production's record and none of its machines. */
-async function addStaging(site: Site, options: Site['options'], disk?) {
+async function addStaging(site: Site, options: Site['options'], disk?: MemoryDisk) {
   const production = [...site.listed]
   const before = site.options
   site.options = options
@@ -148,7 +149,7 @@ describe('a cluster that has ended', () => {
     const [older, younger] = [site.at(0), site.at(1)]
     const disk = net.disk(older.node)
     net.cutPower(older.node)
-    await net.settle(younger.map.delete(SESSIONS[0]))
+    await net.settle(younger.map.delete('session-0'))
     net.cutPower(younger.node)
     await net.advance(120_000)
     await site.restart(older, disk)
@@ -192,7 +193,7 @@ describe('a running cluster', () => {
 
   it('stores no key of a map, and no secret', async () => {
     const { record } = await openPair('disk')
-    const bytes = Buffer.from(record.value.split(':')[2], 'base64')
+    const bytes = Buffer.from(record.value?.split(':')[2] ?? '', 'base64')
     expect(record.value).toMatch(/^[!-~]{100,2000}$/)
     expect(bytes.includes('app-1')).toBe(true)
     for (const secret of ['session-1', 'signed in', KEY, Buffer.from(KEY, 'base64').subarray(0, 8)])
@@ -202,7 +203,7 @@ describe('a running cluster', () => {
   it('reports the last contact', async () => {
     const { site } = await openPair('memory')
     const records = site.machines.map(({ node }) => node.quorum.status().record)
-    expect(Math.min(...records.map(({ lastContactMs }) => lastContactMs))).toBeLessThanOrEqual(10_000)
+    expect(Math.min(...records.map((record) => record?.lastContactMs ?? Infinity))).toBeLessThanOrEqual(10_000)
     expect(records[0]).toMatchObject({ name: 'memory', problem: undefined })
   })
 })
@@ -221,8 +222,8 @@ describe('a record that does not work', () => {
     ['has cut the value short', { read: async () => 'hearsay-1:12:AAAA' }, /cut short/],
   ])('and %s causes one warning, and does not stop the node', async (_, methods, message) => {
     const net = virtualNetwork({ plugins: [shardedMap()] })
-    const node = await net.createNode({ witness: { ...working(), ...methods } })
-    const warnings = []
+    const node = await net.createNode({ witness: { ...working(), ...methods } as WitnessRecord })
+    const warnings: string[] = []
     node.on('warning', (warning) => warning.code === 'ERR_NO_WITNESS' && warnings.push(warning.message))
     await net.settle(node.shardedMap('sessions').set('a', 1))
     await net.advance(600_000)

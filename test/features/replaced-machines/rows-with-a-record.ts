@@ -318,7 +318,7 @@ const others: Row[] = [
       await trial.pass(3 * MINUTE)
       const gaps = requests.slice(first).map((at, i) => at - (requests[first + i - 1] ?? 0))
       const areEven = gaps.every((ms) => Math.abs(ms - 10 * SECOND) < 100)
-      trial.expect(gaps.length >= 17 && areEven, `the times between the requests are ${gaps.map(Math.round)} ms`)
+      trial.expect(gaps.length >= 17 && areEven, `the times between the requests are ${gaps.map(Math.round).join()} ms`)
     },
   },
 ]

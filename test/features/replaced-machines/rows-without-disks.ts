@@ -8,11 +8,11 @@ import { describeProcess, type Trial } from './trial.ts'
 import { KEYS } from './workload.ts'
 
 /** After this time, a lease has ended, and the members have declared a silent one failed. */
-export const VERDICT_MS = 10 * SECOND
+export const VERDICT_MS: number = 10 * SECOND
 /** The longest time that a platform takes to replace a machine: a Kubernetes eviction. */
 const REPLACEMENT_MS = 7 * MINUTE
 /** The silence after which a machine is given up, with some time to agree on that. */
-export const GIVEN_UP_MS = MINUTE + 15 * SECOND
+export const GIVEN_UP_MS: number = MINUTE + 15 * SECOND
 
 /** One variant for each platform with several hosts. */
 export const ON_EACH_CLUSTER: readonly Variant[] = [

@@ -3,7 +3,10 @@ import type { Worker } from '../replaced-machines/real-worker.ts'
 import { Pair } from './pair.ts'
 import { type RecordService, startKubernetes, startPostgres } from './services.ts'
 
-const SERVICES: Readonly<Record<'Kubernetes' | 'PostgreSQL', () => Promise<RecordService>>> = { Kubernetes: startKubernetes, PostgreSQL: startPostgres }
+const SERVICES: Readonly<Record<'Kubernetes' | 'PostgreSQL', () => Promise<RecordService>>> = {
+  Kubernetes: startKubernetes,
+  PostgreSQL: startPostgres,
+}
 
 /** Where the servers keep their data directories. With `memory`, they have none. */
 type Storage = 'disk' | 'container' | 'memory'

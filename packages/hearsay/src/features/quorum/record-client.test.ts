@@ -8,7 +8,7 @@ it('reads a record of format 1', () => {
   const content = decodeRecord(stored, 0)
   const { voters } = content.state.roster
   expect(voters.map(({ name }) => name)).toEqual(['app-0', 'app-1', 'record'])
-  expect(voters[2].id).toBe(content.id)
+  expect(voters[2]?.id).toBe(content.id)
   expect(content.state.views.map(({ ring }) => ring)).toEqual(['map:sessions'])
   expect(decodeRecord(encodeRecord(content), 0)).toEqual(content)
 })

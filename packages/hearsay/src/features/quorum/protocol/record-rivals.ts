@@ -10,8 +10,9 @@ import type { Voter } from './roster.ts'
  * Returns whether the machines outside this group that have a lease are more than those inside, or as many and with the
  * oldest voter. If both sides of a broken link kept their leases through the record, each would wait for the other forever.
  */
-export function isOutweighed({ ledger, self }: QuorumContext, { present }: Attendance): boolean {
-  const active = ledger.holders.activeMachines.add(self().machine.id)
+export function isOutweighed(context: QuorumContext, { present }: Attendance): boolean {
+  const { ledger } = context
+  const active = ledger.holders.activeMachines.add(context.self().machine.id)
   const outside = active.difference(present)
   const lead = outside.size - (active.size - outside.size)
   const oldest = ledger.roster.voters.find(({ id }) => active.has(id))

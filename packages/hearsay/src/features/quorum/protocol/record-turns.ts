@@ -15,8 +15,9 @@ export function msToNextSlot(wallMs: number): number {
 }
 
 /** Returns whether this process refreshes the record with a given id in the present slot. One process per machine does. */
-export function hasTurn({ ledger, owner, peers, self }: QuorumContext, id: number): boolean {
-  const own = self().machine.id
+export function hasTurn(context: QuorumContext, id: number): boolean {
+  const { ledger, owner, peers } = context
+  const own = context.self().machine.id
   const users = peers.known.filter(({ status }) => status.record === id && status.role === ROLES.member)
   if (users.some(({ instance, status }) => status.machine.id === own && instance < owner.instance)) return false
   const machines = [...new Set([own, ...users.map(({ status }) => status.machine.id)])].sort((a, b) => a - b)

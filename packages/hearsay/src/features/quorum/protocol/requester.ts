@@ -72,13 +72,13 @@ export class Requester {
 
   /** The record is asked last: if its vote completes a majority, and the machines' answers are overdue or cannot come. */
   get recordNeed(): RecordNeed {
-    const { env, owner, self } = this.#context
+    const { env, owner } = this.#context
     const { attendance, grounds, proposer } = this.#layer
     const { open, answered, unansweredSince } = this.rounds
     const isDecisive = (round: Round): boolean =>
       round.number > answered && grounds.decisiveRecord(round.machines(this.#machine)) !== undefined
     if (!open.some(isDecisive)) return 'none'
-    const machines = attendance.present.difference(new Set([self().record]))
+    const machines = attendance.present.difference(new Set([this.#context.self().record]))
     const isOverdue = env.now() - unansweredSince >= owner.renewMs / 2
     if (!isOverdue && grounds.isMajority(machines)) return 'none'
     return proposer.phase === 'idle' ? 'lease' : 'change'
