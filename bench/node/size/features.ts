@@ -57,7 +57,7 @@ export const FEATURES: readonly Feature[] = [
   }),
   feature('ring', [ring()], (node) => node.ring('jobs').ready(), 300),
   feature('singleton', [singleton()], (node) => node.singleton('job', untilAborted).ready(), 100),
-  { ...feature('partition guard', [], () => {}, 100), options: (expected) => ({ partition: { expected } }) },
+  { ...feature('partition option', [], () => {}, 30), options: (expected) => ({ partition: { expected } }) },
   feature('GossipSub', [gossipsub()], (node) => void node.gossipsub.subscribe('prices'), 100),
   feature('rumor', [rumor()], () => {}, 100),
   feature('mailbox', [mailbox()], async (node) => (await node.mailbox('chat')).ready(), 100),

@@ -21,7 +21,7 @@ const CURVES = [
   ['store', '#0b4aa2', 'diamond'],
   ['CRDT', '#1593a8', 'emptyCircle'],
   ['ring', '#8a3fb0', 'emptyRect'],
-  ['partition guard', '#a3160d', 'emptyTriangle'],
+  ['partition option', '#a3160d', 'emptyTriangle'],
 ] as const
 const PANEL_HEIGHT = 230
 
