@@ -113,3 +113,36 @@ it('never runs a singleton on both sides of a broken link', async () => {
   await net.advance(20_000)
   expect([[...running], mostAtOnce]).toEqual([['a0'], 1])
 })
+
+it.each(['loses its power', 'is cut off'])(
+  'the older server goes on if the other %s together with a third host',
+  async (fault) => {
+    const net = virtualNetwork({ plugins: [shardedMap(), singleton()] })
+    const witness = new MemoryRecord()
+    const a = await net.createNode({ name: 'a', witness })
+    const b = await net.createNode({ name: 'b', join: 'a', witness })
+    const script = await net.createNode({ name: 'script', join: 'a' })
+    for (const node of [a, b])
+      await net.settle(
+        node
+          .on('warning', () => {})
+          .shardedMap('sessions')
+          .set('user', 'signed in'),
+      )
+    await net.advance(30_000)
+    if (fault === 'is cut off') net.partition([a], [b, script])
+    else for (const node of [b, script]) net.cutPower(node)
+    expect(await timeToServe(net, [a])).toBeLessThan(fault === 'is cut off' ? 15_000 : 10_000)
+  },
+)
+
+it('lets only one side of a broken link write after 12 s, with the partition option', async () => {
+  const net = virtualNetwork()
+  const options = { witness: new MemoryRecord(), partition: { expected: 2, policy: 'read-only-minority' } } as const
+  const a = await net.createNode({ name: 'a', ...options })
+  const b = await net.createNode({ name: 'b', join: 'a', ...options })
+  await net.advance(20_000)
+  net.partition([a], [b.on('warning', () => {})])
+  await net.advance(12_000)
+  expect([a.partition?.mayWrite, b.partition?.mayWrite].sort()).toEqual([false, true])
+})

@@ -180,6 +180,28 @@ describe('a running cluster', () => {
     await expectFailover(site)
   })
 
+  it('keeps its keys if a database failover takes minutes, and begins as a server dies', async () => {
+    const { record, site, net } = await openPair('memory')
+    record.failure = new Error('down')
+    net.cutPower(site.at(0).node)
+    await net.advance(5000)
+    await site.add()
+    await net.advance(240_000)
+    expect(findingsOf(site.at(1))).toContainEqual(expect.stringMatching(/cannot reach app-0.*the record memory/))
+    record.failure = undefined
+    await net.advance(5000)
+    expect(await site.read(site.at(1))).toEqual(ALL_SESSIONS)
+  })
+
+  it('goes on without its keys if that record never returns', async () => {
+    const { record, site, net } = await openPair('memory')
+    record.failure = new Error('down')
+    net.cutPower(site.at(0).node)
+    await site.add()
+    await net.advance(320_000)
+    expect([await site.read(site.at(1)), site.at(1).losses]).toEqual([{ found: 0, errors: 0 }, 1])
+  })
+
   it('keeps its record through a change of its key', async () => {
     const { site, net } = await openPair('memory')
     const { keys } = site.at(0).node

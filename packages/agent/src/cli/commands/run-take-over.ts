@@ -44,7 +44,7 @@ export async function runTakeOver({ visitor: { node }, force = false, json = fal
     const advice = 'repair the network, or stop one side; if a machine has only just failed or started, try again'
     throw new CliError(EXIT.refused, escapeForTerminal(`nothing was changed, because ${division}: ${advice}`))
   }
-  const missing = chosen.voters.filter(({ isLive }) => !isLive)
+  const missing = chosen.voters.filter(({ isLive, isRecord }) => !isLive && !isRecord)
   // The findings also name machines that do not vote, but have the only current copy of some keys.
   const problems = findings
     .filter(({ code, advice }) => advice.includes('take-over') && (code !== 'ERR_NO_QUORUM' || missing.length === 0))

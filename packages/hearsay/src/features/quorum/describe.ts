@@ -46,9 +46,10 @@ export function describeMissingMachines(layer: QuorumLayer, own: Machine, roster
 /** Explains why a node does not reach a quorum of some voters. @param own - Its machine. */
 export function describeMissing(layer: QuorumLayer, voters: readonly QuorumVoter[], own: Machine): Problem {
   const missing = voters.filter(({ isLive }) => !isLive)
-  const unreached = missing.length > 0 ? missing : voters.filter(({ name }) => name !== own.name)
+  const hasVerdict = missing.some((voter) => !voter.isRecord)
+  const unreached = hasVerdict ? missing : voters.filter(({ name }) => name !== own.name)
   const liveNames = new Set([own.name, ...layer.peers.heard.map(({ status }) => status.machine.name)])
-  const isReplaced = (name: string): boolean => missing.length > 0 && liveNames.has(name)
+  const isReplaced = (name: string): boolean => hasVerdict && liveNames.has(name)
   const nameOf = (voter: QuorumVoter): string =>
     voter.isRecord
       ? `the record ${voter.name}`
@@ -80,7 +81,9 @@ function describeRegrowth({ ledger, attendance, regrowth, grounds, record }: Quo
   if (missing.length === 0 || disks.some(({ id }) => ledger.machines.get(id)?.isListed !== true)) return []
   const { lackingMachines } = regrowth
   const conditions = [
-    disks.length > 0 ? 'they have been silent for 5 minutes' : 'they have been silent for a minute',
+    disks.length > 0 || grounds.decisiveRecord(present) !== undefined
+      ? 'they have been silent for 5 minutes'
+      : 'they have been silent for a minute',
     ...(disks.length > 0 ? ['the join name lists only running members'] : []),
     ...(lackingMachines > 0
       ? [`${plural(lackingMachines, 'new machine')} ${lackingMachines === 1 ? 'has' : 'have'} joined`]

@@ -36,7 +36,7 @@ import { QUORUM_PROTOCOL, type QuorumEvent, ROLES, UNFITNESS } from './protocol/
 import { type OwnStatus, QuorumLayer } from './protocol/quorum-layer.ts'
 import type { RecordVoter } from './protocol/record-voter.ts'
 import type { Need } from './protocol/requester.ts'
-import { discardsCopies, type Machine, tieBreakerOf } from './protocol/roster.ts'
+import { discardsCopies, isRecord, type Machine, tieBreakerOf } from './protocol/roster.ts'
 import { RecordClient } from './record-client.ts'
 import { RecordReport } from './record-report.ts'
 import { SoleVote } from './sole-vote.ts'
@@ -164,9 +164,14 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     return lease.term
   }
 
-  /** The time since a quorum last answered this node, in milliseconds. It is infinite while the node stands back. */
+  /**
+   * The time since a quorum last answered this node, in milliseconds. It is infinite while the node stands back, or its
+   * record shows that another group has gone on.
+   */
   get leaseAgeMs(): number {
-    return this.#layer.phase === 'active' ? this.#layer.lease.ageMs : Number.POSITIVE_INFINITY
+    const { phase, lease, record } = this.#layer
+    const hasLost = lease.remainingMs <= 0 && record?.watch.contact === 'working' && record.servingElsewhere.length > 0
+    return phase === 'active' && !hasLost ? lease.ageMs : Number.POSITIVE_INFINITY
   }
 
   /** The number of machines that have had a lease, and have not been given up. */
@@ -506,7 +511,9 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
     swim.layer.mayGoOnAlone = () => {
       const { roster } = layer.ledger
       const decider = roster.voters.length === 1 ? roster.voters[0] : tieBreakerOf(roster)
-      return decider?.id === this.machine && layer.lease.term > 0
+      // A lease that is still being renewed, although no member is heard, shows that this node reaches the record.
+      const reachesRecord = roster.voters.some(isRecord) && layer.lease.ageMs < this.#leaseLeftMs / 2
+      return reachesRecord || (decider?.id === this.machine && layer.lease.term > 0)
     }
     liveness.onExit(() => host.afterCallback(wake))
     swim.on('member-joined', () => context.run(() => layer.onCompany()))

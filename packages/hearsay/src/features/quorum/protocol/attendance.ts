@@ -111,7 +111,8 @@ export class Attendance {
   hasVanished(machine: Stored): boolean {
     const { ledger, owner } = this.#context
     const silentMs = ledger.silences.of(machine.id) ?? 0
-    if (isDiskless(machine) || isRecord(machine)) return silentMs >= GIVE_UP_MS.diskless
+    if (isDiskless(machine)) return silentMs >= GIVE_UP_MS.diskless
+    if (isRecord(machine)) return silentMs >= GIVE_UP_MS.disk // a database's failover can take minutes
     const wasListed = ledger.machines.get(machine.id)?.isListed === true
     return silentMs >= GIVE_UP_MS.disk && wasListed && owner.isOnlyLiveListed()
   }
