@@ -123,6 +123,16 @@ describe('a cluster that has ended', () => {
     expect(next.map(votersOf)).toEqual(next.map(() => ['app-2', 'app-3', 'memory']))
   })
 
+  it('leaves a cleared record to a new installation with another key', async () => {
+    const { record, site, net } = await openPair('memory')
+    for (const { node } of site.machines) await net.settle(node.leave())
+    site.listed.clear()
+    site.options = { witness: record, key: OTHER_KEY }
+    const [next] = [await site.add(), await site.add()]
+    await net.advance(9000)
+    expect([votersOf(next).length, findingsOf(next)]).toEqual([3, []])
+  })
+
   it('does not hold up the same containers after a crash of both', async () => {
     const { site, net } = await openPair('memory')
     for (const { node } of site.machines) net.crash(node)

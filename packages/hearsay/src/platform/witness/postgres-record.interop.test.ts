@@ -165,6 +165,38 @@ describe('the connection', () => {
     expect(await runProgram(process.execPath, ['-e', program])).toMatchObject({ code: 0, stdout: '[]\n' })
   })
 
+  it('leaves no query waiting on the server for a lock', async (context) => {
+    const postgres = await started(context)
+    const record = await open(context, urlOf('shop?application_name=blocked'))
+    await record.read(NO_ABORT)
+    const migration = new pg.Client(urlOf('shop'))
+    await migration.connect()
+    context.onTestFinished(() => migration.end())
+    await migration.query('BEGIN; LOCK TABLE hearsay_witness')
+    const problem = await problemOf(() => record.read(NO_ABORT))
+    const list = "SELECT pid FROM pg_stat_activity WHERE application_name = 'blocked' AND wait_event_type = 'Lock'"
+    expect(await administer(postgres, 'shop', list)).toEqual([])
+    expect(problem).toMatch(/locked/)
+  })
+
+  it("takes only one place in the application's pool while connections hang", async (context) => {
+    const sockets: Socket[] = []
+    const proxy = createServer((socket) => sockets.push(socket)).listen(0, '127.0.0.1')
+    await once(proxy, 'listening')
+    const pool = new pg.Pool({ connectionString: urlOf('shop', { at: (proxy.address() as AddressInfo).port }) })
+    context.onTestFinished(() => {
+      proxy.close()
+      for (const socket of sockets) socket.destroy()
+    })
+    const record = postgresRecord(pool)
+    for (let attempt = 0; attempt < 3; attempt++) {
+      const signal = AbortSignal.timeout(20)
+      record.read({ signal }).catch(() => {})
+      await once(signal, 'abort')
+    }
+    expect(pool.totalCount).toBe(1)
+  })
+
   it('ends when it is idle', async (context) => {
     const postgres = await started(context)
     const url = urlOf('shop?application_name=idle')
@@ -195,6 +227,13 @@ describe('a failed request', () => {
   it('explains a password that PgBouncer rejects', async (context) => {
     const record = await open(context, urlOf('shop', { password: WRONG, at: await bouncerPort(context) }))
     expect(await problemOf(() => record.read(NO_ABORT))).toMatch(/^PostgreSQL rejects the user or the password/)
+  })
+
+  it('explains a database that PgBouncer does not know, and a missing certificate file', async (context) => {
+    const unknown = await open(context, urlOf('nowhere', { at: await bouncerPort(context) }))
+    expect(await problemOf(() => unknown.read(NO_ABORT))).toMatch(/create it, or correct its name$/)
+    const noFile = await open(context, urlOf('shop?sslrootcert=system'))
+    expect(await problemOf(() => noFile.read(NO_ABORT))).toMatch(/sslrootcert/)
   })
 
   it('explains a private certificate authority, and its remedy works', async (context) => {
