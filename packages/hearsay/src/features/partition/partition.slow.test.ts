@@ -1,5 +1,7 @@
+import { VISITOR_METHODS } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
-import type { NodeEvent } from '../../index.ts'
+import type { HearsayNode, NodeEvent } from '../../index.ts'
+import { virtualNetwork } from '../../testing/index.ts'
 import type { HealingReport, PartitionSettings } from './partition-api.ts'
 import { type DataNetwork, dataNetwork, type DataNode } from '../../../../../test/support/data-node.ts'
 import { useOneHost } from '../../../../../test/support/one-host.ts'
@@ -14,7 +16,7 @@ async function formed(net: DataNetwork, size: number, settings: Partial<Partitio
   return nodes
 }
 
-function writers(nodes: readonly DataNode[]): string[] {
+function writers(nodes: readonly Pick<HearsayNode, 'name' | 'partition'>[]): string[] {
   return nodes.filter(({ partition }) => partition?.mayWrite).map(({ name }) => name)
 }
 
@@ -133,6 +135,24 @@ describe('partition detection', () => {
     a.partition?.forgetMissing()
     await net.advance(10_000)
     expect(a.partition?.view).toEqual({ quorumStatus: 'majority', members: 1, missing: [], brokenLinks: [] })
+  })
+
+  it("needs a visitor's takeover announced to each node in strict mode", async () => {
+    const net = virtualNetwork({ strict: true })
+    const partition = { expected: 5, policy: 'read-only-minority' } as const
+    const nodes = await net.createCluster(5, (i) => ({ name: `n${i}`, partition }))
+    const [a, b, ...lost] = nodes as [HearsayNode, HearsayNode, ...HearsayNode[]]
+    await net.until(() => nodes.every((node) => node.partition?.isReady))
+    for (const node of lost) net.cutPower(node)
+    await net.advance(30_000)
+    const visitor = await net.createNode({ name: 'hearsay-visitor-1', join: 'n0' })
+    await net.advance(2000)
+    await net.settle(visitor.request('n0', VISITOR_METHODS.recover, 'take-over'))
+    await net.advance(5000)
+    expect(writers([a, b])).toEqual(['n0'])
+    expect(b.findings()).toMatchObject([{ message: expect.stringContaining('more than half of the 5 expected') }])
+    await net.settle(visitor.request('n1', VISITOR_METHODS.recover, 'accept-size'))
+    expect(writers([a, b])).toEqual(['n0', 'n1'])
   })
 
   it('passes member names to a custom policy and ignores members without the option', async () => {
