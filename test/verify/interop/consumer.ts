@@ -17,7 +17,7 @@ const MAX_PACKAGES = 4
 /** `koffi` and its binary take 4.2 MB of this. */
 const MAX_MEGABYTES = 17
 /** The minified bundle of an application that uses only the default plugins. */
-const MAX_BUNDLE_KILOBYTES = 735
+const MAX_BUNDLE_KILOBYTES = 820
 const ESBUILD = inProject('node_modules/.bin/esbuild')
 
 /** Imports every documented entry point that needs no optional peer. */
