@@ -36,7 +36,7 @@ export class RecordReport {
     if (problem === undefined) return []
     const isFailing = this.#voter.watch.contact === 'failing'
     const advice = isFailing
-      ? 'it is used again as soon as it works'
+      ? 'remove that cause, and the node uses the record again by itself'
       : `${OWN_RECORD}; if that cluster no longer exists, delete the record, or this one takes it an hour after its last use`
     return [{ code: 'ERR_NO_WITNESS', message: `this node cannot use ${this.#name}, ${EFFECT}: ${problem}`, advice }]
   }

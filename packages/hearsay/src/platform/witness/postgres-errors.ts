@@ -16,10 +16,14 @@ export const SQL_STATES = {
   undefinedTable: '42P01',
   duplicateTable: '42P07',
   missingUniqueIndex: '42P10',
+  lockNotAvailable: '55P03',
 } as const
 
 /** PgBouncer reports a wrong password as a protocol violation, and `pg` reports a missing one without a code. */
 const PASSWORD_PROBLEM = /authentication failed|password must be a/
+
+/** PgBouncer reports a missing database as a protocol violation too, and in several wordings. */
+const UNKNOWN_TO_POOLER = /no such database|database ".*" does not exist/
 
 /** Returns the SQLSTATE of a server's error, or the code of a socket's error. */
 export function codeOf(error: unknown): string | undefined {
@@ -56,7 +60,12 @@ export function postgresError(error: unknown, table: string): HearsayError {
     case SQL_STATES.readOnly:
       return readOnlyError()
     case SQL_STATES.invalidAuthorization:
-      return recordError(reported, 'check the user, the URL’s sslmode, and the server’s pg_hba.conf')
+      return recordError(
+        reported,
+        'check the user and the server’s pg_hba.conf; if it requires TLS, add sslmode=verify-full to the URL',
+      )
+    case SQL_STATES.lockNotAvailable:
+      return recordError(`the table ${table} or its row is locked`, 'end the transaction that holds the lock')
     case SQL_STATES.undefinedDatabase:
     case SQL_STATES.undefinedSchema:
       return recordError(reported, 'create it, or correct its name')
@@ -69,8 +78,12 @@ export function postgresError(error: unknown, table: string): HearsayError {
   if (/certificate/i.test(message))
     return recordError(
       `the certificate of PostgreSQL is not trusted (${code ?? message})`,
-      'add sslrootcert=FILE to the URL, with the file of its certificate authority',
+      'add sslrootcert=FILE to the URL, with the file of its certificate authority, or use sslmode=no-verify',
     )
+  if (UNKNOWN_TO_POOLER.test(message))
+    return recordError('the database does not exist', 'create it, or correct its name')
+  if ((error as NodeJS.ErrnoException | undefined)?.syscall === 'open')
+    return recordError(`a file of the URL cannot be read (${code})`, 'correct or remove sslrootcert, sslcert or sslkey')
   if (message.includes('does not support SSL')) return recordError(reported, 'remove sslmode from the URL')
   return recordError(
     `PostgreSQL cannot be used (${shortReason(code, message)})`,

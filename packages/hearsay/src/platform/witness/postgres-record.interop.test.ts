@@ -231,7 +231,8 @@ describe('a failed request', () => {
 
   it('explains a database that PgBouncer does not know, and a missing certificate file', async (context) => {
     const unknown = await open(context, urlOf('nowhere', { at: await bouncerPort(context) }))
-    expect(await problemOf(() => unknown.read(NO_ABORT))).toMatch(/create it, or correct its name$/)
+    // PgBouncer lets the next client wait, because it pauses after a failed login.
+    await expect(unknown.read(NO_ABORT)).rejects.toThrow(/create it, or correct its name$/)
     const noFile = await open(context, urlOf('shop?sslrootcert=system'))
     expect(await problemOf(() => noFile.read(NO_ABORT))).toMatch(/sslrootcert/)
   })

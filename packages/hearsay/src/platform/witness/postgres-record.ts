@@ -1,3 +1,4 @@
+import { addAbortListener } from 'node:events'
 import { badOption, checkOptions, checkValue, withMethods } from 'hearsay-common'
 import type { WitnessRecord, WitnessRecordOptions } from '../../host/witness-record.ts'
 import {
@@ -12,6 +13,9 @@ import { checkRecordName, DEFAULT_RECORD_NAME, MAX_RECORD_BYTES, REQUEST_TIMEOUT
 
 const TABLE = 'hearsay_witness'
 
+/** The server gives up before the client does. It would not notice that a client has gone while its query waits for a lock. */
+const LIMIT_LOCK_WAIT = `SET LOCAL lock_timeout = ${REQUEST_TIMEOUT_MS - 500}`
+
 /** What `CREATE TABLE IF NOT EXISTS` reports if another node creates the table at the same moment. */
 const CREATED_MEANWHILE: readonly unknown[] = [
   SQL_STATES.uniqueViolation,
@@ -21,7 +25,7 @@ const CREATED_MEANWHILE: readonly unknown[] = [
 
 /** The part of a `Pool` of the package `pg` that {@link postgresRecord} uses. */
 export interface PostgresPool {
-  query(query: { text: string; values: unknown[] }): Promise<{ readonly rows: readonly unknown[] }>
+  query(query: { text: string }): Promise<unknown>
 }
 
 /** Options for {@link postgresRecord}. */
@@ -42,7 +46,7 @@ export interface PostgresRecordOptions {
  * @throws {HearsayError} `ERR_BAD_OPTION`.
  * @example
  * const { Pool } = await import('pg')
- * const pool = new Pool({ connectionString: process.env['DATABASE_URL'] })
+ * const pool = new Pool({ connectionString: process.env['DATABASE_URL'], connectionTimeoutMillis: 3000 })
  * await using node = await createNode({ witness: postgresRecord(pool, { name: 'shop' }) })
  */
 export function postgresRecord(pool: PostgresPool, options: PostgresRecordOptions = {}): WitnessRecord {
@@ -52,24 +56,26 @@ export function postgresRecord(pool: PostgresPool, options: PostgresRecordOption
   return new PostgresRecord(pool, checkOptions(options, { name: 'string', schema: 'string' }))
 }
 
-/** Each request is one unnamed statement outside a transaction, as PgBouncer's transaction pooling requires. */
+/** Each request is one message, and so one transaction that leaves no state behind, as PgBouncer's pooling requires. */
 export class PostgresRecord implements WitnessRecord {
   readonly name: string
   readonly #pool: PostgresPool
   readonly #row: string
   readonly #table: string
+  /** Resolves once the pool has finished the last query whose caller has stopped waiting. */
+  #abandoned: Promise<unknown> | undefined
 
   constructor(pool: PostgresPool, { name = DEFAULT_RECORD_NAME, schema }: PostgresRecordOptions) {
     this.name = `postgres:${checkRecordName(name)}`
     this.#pool = pool
-    this.#row = name
+    this.#row = literal(name)
     this.#table = schema ? `"${schema.replaceAll('"', '""')}".${TABLE}` : TABLE
   }
 
   async read({ signal }: WitnessRecordOptions): Promise<string | undefined> {
-    const value = `SELECT left(value, ${MAX_RECORD_BYTES}) FROM ${this.#table} WHERE name = $1`
+    const value = `SELECT left(value, ${MAX_RECORD_BYTES}) FROM ${this.#table} WHERE name = ${this.#row}`
     const text = `SELECT (${value}) AS value, current_setting('transaction_read_only') AS read_only`
-    const [row] = await this.#run(text, [this.#row], signal).catch((error: unknown) => {
+    const [row] = await this.#run(text, signal).catch((error: unknown) => {
       throw postgresError(error, this.#table)
     })
     const found = row as { readonly value: string | null; readonly read_only: string }
@@ -78,12 +84,12 @@ export class PostgresRecord implements WitnessRecord {
   }
 
   async compareAndSet(expected: string | undefined, next: string, { signal }: WitnessRecordOptions): Promise<boolean> {
-    const insert = `INSERT INTO ${this.#table} (name, value) VALUES ($1, $2) ON CONFLICT (name) DO NOTHING RETURNING 1`
-    const update = `UPDATE ${this.#table} SET value = $2 WHERE name = $1 AND value = $3 RETURNING 1`
+    const write =
+      expected === undefined
+        ? `INSERT INTO ${this.#table} (name, value) VALUES (${this.#row}, ${literal(next)}) ON CONFLICT (name) DO NOTHING`
+        : `UPDATE ${this.#table} SET value = ${literal(next)} WHERE name = ${this.#row} AND value = ${literal(expected)}`
     try {
-      const written = await (expected === undefined
-        ? this.#run(insert, [this.#row, next], signal)
-        : this.#run(update, [this.#row, next, expected], signal))
+      const written = await this.#run(`${write} RETURNING 1`, signal)
       return written.length > 0
     } catch (error) {
       // With a default isolation level above READ COMMITTED, the loser of two writes fails instead of matching no row.
@@ -93,28 +99,38 @@ export class PostgresRecord implements WitnessRecord {
   }
 
   /** Runs a statement, and creates the table if the statement misses it. */
-  async #run(text: string, values: string[], signal: AbortSignal): Promise<readonly unknown[]> {
+  async #run(text: string, signal: AbortSignal): Promise<readonly unknown[]> {
     try {
-      return await this.#query(text, values, signal)
+      return await this.#query(text, signal)
     } catch (error) {
       if (codeOf(error) !== SQL_STATES.undefinedTable) throw error
       await this.#createTable(signal)
-      return this.#query(text, values, signal)
+      return this.#query(text, signal)
     }
   }
 
   async #createTable(signal: AbortSignal): Promise<void> {
     try {
-      await this.#query(createTableStatement(this.#table), [], signal)
+      await this.#query(createTableStatement(this.#table), signal)
     } catch (error) {
       if (codeOf(error) === SQL_STATES.insufficientPrivilege) throw missingTableError(this.#table)
       if (!CREATED_MEANWHILE.includes(codeOf(error))) throw error
     }
   }
 
-  async #query(text: string, values: string[], signal: AbortSignal): Promise<readonly unknown[]> {
+  async #query(statement: string, signal: AbortSignal): Promise<readonly unknown[]> {
+    await this.#abandoned // otherwise, connections that hang would fill the application's pool
     signal.throwIfAborted()
-    const query = { text, values, query_timeout: REQUEST_TIMEOUT_MS } // a pool discards the connection after a timeout
-    return (await this.#pool.query(query)).rows
+    // A pool discards the connection after a timeout.
+    const query = { text: `${LIMIT_LOCK_WAIT}; ${statement}`, query_timeout: REQUEST_TIMEOUT_MS }
+    const pending = this.#pool.query(query) as Promise<[unknown, { readonly rows: readonly unknown[] }]>
+    using _ = addAbortListener(signal, () => (this.#abandoned = Promise.allSettled([pending])))
+    const [, { rows }] = await pending
+    return rows
   }
+}
+
+/** Returns an expression for a text. A message with two statements can have no parameters, and base64 needs no escaping. */
+function literal(text: string): string {
+  return `convert_from(decode('${Buffer.from(text).toString('base64')}', 'base64'), 'UTF8')`
 }

@@ -43,6 +43,8 @@ export class RecordWatch {
   #stampedAt = Number.NEGATIVE_INFINITY
   /** Since when every request has succeeded, and has found the same stamp. It is infinite after a failure. */
   #unchangedSince = Number.POSITIVE_INFINITY
+  /** Whether this process has found a cluster in the record. It then does not take it while that cluster restarts. */
+  #hasSeenInUse = false
   /** The id under which the record has been `own`. A later stamp does not end that. */
   #trustedId = 0
 
@@ -55,6 +57,7 @@ export class RecordWatch {
     const { content } = this
     if (content === undefined) return 'vacant'
     if (this.#isOwn(content)) return 'own'
+    if (content.id === 0 && !this.#hasSeenInUse) return 'vacant'
     if (!this.isKin) return this.isAbandoned && this.#ageMs >= RESERVED_MS ? 'vacant' : 'busy'
     return content.id === 0 || this.isAbandoned || this.hasStamped ? 'vacant' : 'busy'
   }
@@ -100,6 +103,7 @@ export class RecordWatch {
       this.#stampedAt = Math.max(this.seenAt, now - Math.max(0, owner.wallClock() - content.stamp.at))
     if (isNewStamp) this.hasSeenRenewal = content?.id === this.content?.id
     this.#unchangedSince = isNewStamp ? now : Math.min(this.#unchangedSince, now)
+    this.#hasSeenInUse ||= content !== undefined && content.id !== 0
     this.content = content
     this.seenAt = now
   }
