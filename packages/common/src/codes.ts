@@ -362,7 +362,7 @@ export interface Codes {
    * with state do not serve, and work that was cut off may or may not be saved. With the `partition` option, it can
    * also mean that a store has refused a write in a minority.
    * Remedy: Start the missing machines, or repair the network. If they are dead, run `hearsay take-over`. If no
-   * cluster exists yet, run `hearsay bootstrap`. Two servers avoid the wait with `hearsay witness` on a third machine.
+   * cluster exists yet, run `hearsay bootstrap`. Two servers avoid the wait with the option `witness`.
    */
   ERR_NO_QUORUM: 'HearsayError' | 'warning' | 'finding'
   /**

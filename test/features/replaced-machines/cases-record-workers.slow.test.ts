@@ -144,5 +144,5 @@ it('lets only one side of a broken link write after 12 s, with the partition opt
   await net.advance(20_000)
   net.partition([a], [b.on('warning', () => {})])
   await net.advance(12_000)
-  expect([a.partition?.mayWrite, b.partition?.mayWrite].sort()).toEqual([false, true])
+  expect([a, b].filter((node) => node.partition?.mayWrite)).toHaveLength(1)
 })
