@@ -10,6 +10,7 @@ import { awaitedMembers } from '../../plugin-api/awaited-members.ts'
 import type { Context } from '../../plugin-api/context.ts'
 import type { Quorum, QuorumState, QuorumVoter } from './api.ts'
 import { Attachment } from './attachment.ts'
+import { depart, type FailedHandover } from './departure.ts'
 import {
   describeFalseStart,
   describeFork,
@@ -42,12 +43,6 @@ import { RecordReport } from './record-report.ts'
 import { SoleVote } from './sole-vote.ts'
 import { Unheard } from './unheard.ts'
 
-/**
- * The longest that a leaving node waits: to hand its machine's vote over, for a change that has begun and needs the failure
- * detector's verdict, for each of two exchanges with the record, and for the peers to hear that it has left.
- */
-const DEPARTURE = { handoverMs: 2000, verdictMs: 10_000, recordMs: 1000, goodbyeMs: 300 } as const
-
 /** The `partition` option, which needs a lease for as long as its node runs. */
 export interface LeaseUser {
   /** Returns why no cluster may be founded for it yet. A ring that needs a lease founds one regardless. */
@@ -55,9 +50,6 @@ export interface LeaseUser {
   /** Called when this node has taken over. */
   onTakeOver(): void
 }
-
-/** Why the others may still count on the vote of a machine that has left. */
-export type FailedHandover = 'timeout' | 'no-peer'
 
 /** This node's part in the quorum. The members that are not part of {@link Quorum} are for rings and maps. */
 export class Voting implements Quorum, QuorumLease, ViewRegister {
@@ -420,32 +412,16 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
 
   /** Hands this machine's vote over, if no other process keeps it, and retires. Call it at the end of a leave. */
   async depart(signal: AbortSignal, isBusy: boolean): Promise<void> {
-    const { ledger, peers } = this.#layer
-    const wait = (isMet: () => boolean, timeoutMs: number): Promise<unknown> =>
-      this.#waiters.wait(isMet, { signal, timeoutMs }).catch(() => {})
-    const hasHeir = (): boolean =>
-      peers.known.some(({ status }) => status.role === ROLES.member && status.unfitness < UNFITNESS.gone)
-    const hasSibling = (): boolean => peers.on(this.machine).some(({ status }) => status.unfitness < UNFITNESS.gone)
-    const isFree = (): boolean => !ledger.mayVote(this.machine) || hasSibling() || !hasHeir() || this.isCutOff
     if (this.#role < ROLES.witness) return this.#departure.resolve(undefined)
     if (this.#unfitness === UNFITNESS.gone) return
-    const failure = hasHeir() && !this.isCutOff ? 'timeout' : 'no-peer'
-    this.#setUnfitness(UNFITNESS.gone)
-    await wait(isFree, DEPARTURE.handoverMs)
-    if (ledger.promised.number > 0) await wait(isFree, DEPARTURE.verdictMs)
-    const { record } = this.#layer
-    const isRecordIdle = (): boolean => record?.isBusy !== true
-    if (record !== undefined && !hasHeir()) {
-      await wait(isRecordIdle, DEPARTURE.recordMs)
-      if (isRecordIdle()) record.clear()
-      await wait(isRecordIdle, DEPARTURE.recordMs)
-    }
-    if (this.#context.node.isClosed) return this.#departure.resolve(undefined)
-    const keepsVote = ledger.mayVote(this.machine) && !hasSibling()
-    const isCountedOn = keepsVote && (hasHeir() || this.#context.membership.liveness.silent.length > 0)
-    this.retire(isBusy)
-    await wait(() => this.#layer.isHeard, DEPARTURE.goodbyeMs)
-    this.#departure.resolve(isCountedOn ? failure : undefined)
+    const failure = await depart(this.#context, this.#layer, {
+      machine: this.machine,
+      isCutOff: () => this.isCutOff,
+      resign: () => this.#setUnfitness(UNFITNESS.gone),
+      retire: () => this.retire(isBusy),
+      wait: (isMet, timeoutMs) => this.#waiters.wait(isMet, { signal, timeoutMs }).catch(() => {}),
+    })
+    this.#departure.resolve(failure)
   }
 
   get #need(): Need {
