@@ -34,8 +34,6 @@ export class RollingCluster {
   readonly nodes: HearsayNode[] = []
   /** The longest time from a node's start until it could write. */
   slowestStartMs = 0
-  /** Whether a node has reported that no peer confirmed its departure. */
-  hasUnconfirmed = false
   readonly #violations = new Set<string>()
   /** The nodes that have not been able to write yet, with their start times. */
   readonly #starting = new Map<HearsayNode, number>()
@@ -112,7 +110,6 @@ export class RollingCluster {
   async #leave(node: HearsayNode): Promise<void> {
     for (const { message } of (await node.leave()).unconfirmed) {
       if (this.#splitAt === undefined) this.#violations.add(message)
-      this.hasUnconfirmed = true
     }
   }
 
@@ -161,8 +158,7 @@ export async function runRollout(seed: number, steps = 15): Promise<RolloutOutco
  * Runs random replacements while partitions come and go.
  *
  * With an even seed, all nodes of a side may leave together. That is the same as a crash to the other side, so only safety
- * is checked. Otherwise, each side keeps a node, and the cluster must recover unless a departure was reported as
- * unconfirmed.
+ * is checked. Otherwise, each side keeps a node, and the cluster must recover.
  */
 export async function runPartitionedRollout(seed: number): Promise<RolloutOutcome> {
   const pick = picker(seed)
@@ -178,7 +174,7 @@ export async function runPartitionedRollout(seed: number): Promise<RolloutOutcom
     net.setTimeout(() => cluster.split(chooseSide), delayMs)
     while (net.now < endsAt) await cluster.replace({ ...randomReplacement(pick), ...(keepsSides && { count: 1 }) })
   }
-  if (!keepsSides || cluster.hasUnconfirmed) return cluster.outcome
+  if (!keepsSides) return cluster.outcome
   cluster.split(() => 0)
   await cluster.finish()
   return { ...cluster.outcome, recoveries: 1 }
