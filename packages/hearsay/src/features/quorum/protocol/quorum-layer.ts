@@ -410,8 +410,10 @@ export class QuorumLayer implements Layer<QuorumMessage> {
 
   /** As after an answer with another ledger, the machines must hear of anything that only the record had. */
   #mergeRecord(state: LedgerState): void {
-    const { digest } = this.ledger
-    this.ledger.merge(state)
+    const { digest, roster } = this.ledger
+    // A later roster has come with all leases of the earlier ones. Those in the record would seem to begin again.
+    const isOutdated = state.roster.number < roster.number
+    this.ledger.merge(isOutdated ? { ...state, holders: [] } : state)
     if (this.ledger.digest !== digest) this.requester.requireFullRound()
   }
 
