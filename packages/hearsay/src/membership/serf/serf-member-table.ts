@@ -14,13 +14,21 @@ export interface SerfMemberEntry {
   incarnation: number
   status: SerfStatus
   statusLtime: number
-  /** When the member left or failed, in milliseconds on the node's clock. */
+  /**
+   * The Lamport time of a leave that only another member's push-pull has reported, or 0. That member may not know of a
+   * restart yet, so the status stays `alive`. If the member is gone before it has joined again, it has left.
+   */
+  reportedLeaveLtime: number
+  /** When the member began to leave, left or failed, in milliseconds on the node's clock. */
   goneAt: number
 }
 
+/** A `reported-leave` comes from the push-pull of another member than the one that has left. */
+export type IntentKind = 'join' | 'leave' | 'reported-leave'
+
 /** A buffered join or leave intent for a member that is not known yet. */
 interface RecentIntent {
-  readonly leaving: boolean
+  readonly kind: IntentKind
   readonly ltime: number
   readonly receivedAt: number
 }
@@ -40,7 +48,7 @@ export class SerfMemberTable {
   }
 
   /** Adds a live member and applies any buffered intent. */
-  add({ node, peer, meta, versions, incarnation }: MemberView): SerfMemberEntry {
+  add({ node, peer, meta, versions, incarnation }: MemberView, now: number): SerfMemberEntry {
     const entry: SerfMemberEntry = {
       node,
       peer,
@@ -49,12 +57,15 @@ export class SerfMemberTable {
       incarnation,
       status: 'alive',
       statusLtime: 0,
+      reportedLeaveLtime: 0,
       goneAt: 0,
     }
     const intent = this.#intents.get(node)
     if (intent !== undefined) {
-      entry.statusLtime = intent.ltime
-      if (intent.leaving) entry.status = 'leaving'
+      if (intent.kind === 'reported-leave') entry.reportedLeaveLtime = intent.ltime
+      else entry.statusLtime = intent.ltime
+      if (intent.kind === 'leave') entry.status = 'leaving'
+      if (intent.kind !== 'join') entry.goneAt = now
       this.#intents.delete(node)
     }
     this.#entries.set(node, entry)
@@ -88,7 +99,7 @@ export class SerfMemberTable {
 
   /** Returns whether a leave intent is buffered for a member that is not in the table. */
   hasLeaveIntent(node: string): boolean {
-    return this.#intents.get(node)?.leaving === true
+    return (this.#intents.get(node)?.kind ?? 'join') !== 'join'
   }
 
   /** Returns whether there is room to buffer an unknown member's join or leave message (an "intent" in Serf). */
@@ -99,11 +110,11 @@ export class SerfMemberTable {
   /**
    * Buffers a join or leave message (an "intent" in Serf) for an unknown member. Returns whether the intent was stored.
    */
-  rememberIntent(node: string, leaving: boolean, ltime: number, now: number): boolean {
+  rememberIntent(node: string, kind: IntentKind, ltime: number, now: number): boolean {
     const known = this.#intents.get(node)
     if (known !== undefined && known.ltime >= ltime) return false
     if (!this.hasRoomForIntent(node)) return false
-    this.#intents.set(node, { leaving, ltime, receivedAt: now })
+    this.#intents.set(node, { kind, ltime, receivedAt: now })
     return true
   }
 
@@ -111,6 +122,11 @@ export class SerfMemberTable {
   expireIntents(olderThan: number): void {
     for (const [node, intent] of this.#intents) if (intent.receivedAt < olderThan) this.#intents.delete(node)
   }
+}
+
+/** Returns whether a member is live, and has a leave that no later join has canceled. */
+export function mayBeLeaving({ status, statusLtime, reportedLeaveLtime }: SerfMemberEntry): boolean {
+  return status === 'leaving' || (status === 'alive' && reportedLeaveLtime > 0 && reportedLeaveLtime >= statusLtime)
 }
 
 /** Updates a member's Serf entry from SWIM's record of that member. */

@@ -10,6 +10,7 @@ import { isNameTooLong } from '../swim/limits.ts'
 import { SERF_VERSIONS } from '../swim/versions.ts'
 import type { SerfEvent, SerfMember } from './events.ts'
 import { LANES } from './lanes.ts'
+import { LeaveChecker } from './leave-checker.ts'
 import {
   type EventSlot,
   type JoinIntent,
@@ -25,9 +26,17 @@ import { PrunedNames } from './pruned-names.ts'
 import { Queries } from './queries.ts'
 import { type Admission, RecentRing } from './recent-ring.ts'
 import { type InstanceOf, Reconnector } from './reconnector.ts'
-import { SerfMemberTable, type SerfMemberEntry, snapshot, update } from './serf-member-table.ts'
+import { mayBeLeaving, SerfMemberTable, type SerfMemberEntry, snapshot, update } from './serf-member-table.ts'
 
-const TIMER = { reap: 0, reconnect: 1, leaveIntentSent: 2, propagated: 3, query: 4, reconnectPing: 5 } as const
+const TIMER = {
+  reap: 0,
+  reconnect: 1,
+  leaveIntentSent: 2,
+  propagated: 3,
+  query: 4,
+  reconnectPing: 5,
+  leaveCheck: 6,
+} as const
 /**
  * If a member is still `leaving` after this many milliseconds, it counts as `alive` again. Leaving normally takes at
  * most 11 seconds.
@@ -103,6 +112,7 @@ export class Serf implements Layer<SerfMessage> {
   readonly #recentEvents: RecentRing<SeenEvent>
   readonly #joins = new Map<PeerId, PendingJoin>()
   readonly #reconnector: Reconnector
+  readonly #leaveChecker: LeaveChecker
   readonly #pruned = new PrunedNames()
   /**
    * Events and queries that are held back until this node's first join is answered. The answer carries the cluster's
@@ -130,6 +140,7 @@ export class Serf implements Layer<SerfMessage> {
     this.#instanceOf = instanceOf
     this.#recentEvents = new RecentRing(options.eventBuffer, sameEvent, sizeOfEvent)
     this.#reconnector = new Reconnector(env, membership, this.#members, options, TIMER, instanceOf)
+    this.#leaveChecker = new LeaveChecker(env, membership, this.#members, TIMER.leaveCheck)
     this.queries = new Queries(env, membership, options, TIMER.query)
     if (this.#options.enabled) membership.provideState(() => this.#state())
   }
@@ -239,7 +250,7 @@ export class Serf implements Layer<SerfMessage> {
       state: 'dead',
       versions: SERF_VERSIONS,
     }
-    const entry = this.#members.add(view)
+    const entry = this.#members.add(view, this.#env.now())
     entry.status = 'failed'
     entry.goneAt = this.#env.now()
     this.#emit({ type: 'address-retained', peer }) // as its join would have done
@@ -301,6 +312,7 @@ export class Serf implements Layer<SerfMessage> {
     else if (kind === TIMER.reconnect) this.#reconnector.onReconnectTimer()
     else if (kind === TIMER.reconnectPing) this.#reconnector.onPingTimer()
     else if (kind === TIMER.leaveIntentSent) this.#leaveMembership()
+    else if (kind === TIMER.leaveCheck) this.#leaveChecker.onTimer()
     else if (kind === TIMER.query) this.queries.onTimer(key)
     else if (this.#leaving === 'membership') {
       this.#leaving = 'done'
@@ -357,11 +369,13 @@ export class Serf implements Layer<SerfMessage> {
     if (known === undefined) this.#pruned.clear(view.node)
     this.#hasKnownMember ||= view.node !== this.#membership.node
     const previousPeer = known?.peer
-    const entry = known ?? this.#members.add(view)
+    const entry = known ?? this.#members.add(view, this.#env.now())
     if (known !== undefined) {
       update(entry, view)
       entry.status = 'alive'
+      entry.reportedLeaveLtime = 0
     }
+    if (mayBeLeaving(entry)) this.#leaveChecker.schedule()
     this.#emit({ type: 'join', member: snapshot(entry), ...(previousPeer !== undefined && { previousPeer }) })
   }
 
@@ -372,7 +386,8 @@ export class Serf implements Layer<SerfMessage> {
     invariant(entry.status === 'alive' || entry.status === 'leaving', 'a member joins again before it is gone again')
     update(entry, view)
     // Serf checks only the intent. Here, SWIM's `left` state also counts as a graceful leave.
-    entry.status = entry.status === 'leaving' || view.state === 'left' || isVisitor(view.node) ? 'left' : 'failed'
+    entry.status = mayBeLeaving(entry) || view.state === 'left' || isVisitor(view.node) ? 'left' : 'failed'
+    entry.statusLtime = Math.max(entry.statusLtime, entry.reportedLeaveLtime)
     entry.goneAt = this.#env.now()
     if (entry.status === 'failed' && !this.#pruned.has(view.node)) this.#reconnector.add(view, 'failed')
     this.#emit({ type: entry.status === 'left' ? 'leave' : 'fail', member: snapshot(entry) })
@@ -401,9 +416,21 @@ export class Serf implements Layer<SerfMessage> {
 
   #onIntent(from: PeerId, intent: JoinIntent | LeaveIntent): void {
     if (!this.#witnessIntent(from, intent)) return
+    const isAboutSelf = intent.node === this.#membership.node
+    if (isAboutSelf && intent.tag === SERF_TAGS.leaveIntent && this.#leaving === 'no') return this.#refute(from, intent)
     const hasRoom = this.#members.get(intent.node) !== undefined || this.#members.hasRoomForIntent(intent.node)
     if (!hasRoom) this.#membership.reject(from, 'ERR_TABLE_FULL')
-    if (this.#applyIntent(intent)) this.#broadcast(intent, LANES.intents)
+    const isNew = intent.tag === SERF_TAGS.joinIntent ? this.#applyJoin(intent) : this.#applyLeave(intent)
+    if (isNew) this.#broadcast(intent, LANES.intents)
+  }
+
+  /** Answers a leave intent about this node. The sender gets the join directly, because its gossip may be over. */
+  #refute(from: PeerId, { node, ltime }: LeaveIntent): void {
+    const self = this.#members.get(node)
+    if (self === undefined) return
+    if (ltime >= self.statusLtime) this.#announceJoin()
+    const intent: JoinIntent = { tag: SERF_TAGS.joinIntent, ltime: self.statusLtime, node }
+    this.#membership.sendTo(from, intent)
   }
 
   /** Advances the member clock past an intent's Lamport time. Returns `false` if the intent exceeds a limit. */
@@ -413,16 +440,12 @@ export class Serf implements Layer<SerfMessage> {
     return code === undefined
   }
 
-  #applyIntent(intent: JoinIntent | LeaveIntent): boolean {
-    return intent.tag === SERF_TAGS.joinIntent ? this.#applyJoin(intent) : this.#applyLeave(intent)
-  }
-
   /** Applies a join intent. Returns whether the intent is new and should be rebroadcast. */
   #applyJoin(intent: JoinIntent): boolean {
     const entry = this.#members.get(intent.node)
     const hasRejoined = this.#pruned.clearIfLater(intent.node, intent.ltime)
     if (entry === undefined) {
-      const isNew = this.#members.rememberIntent(intent.node, false, intent.ltime, this.#env.now())
+      const isNew = this.#members.rememberIntent(intent.node, 'join', intent.ltime, this.#env.now())
       const view = hasRejoined ? this.#membership.find(intent.node) : undefined
       if (isLive(view)) this.#onJoined(view)
       return isNew
@@ -437,7 +460,7 @@ export class Serf implements Layer<SerfMessage> {
   #applyLeave(intent: LeaveIntent): boolean {
     const entry = this.#members.get(intent.node)
     if (entry === undefined) {
-      const isNew = this.#members.rememberIntent(intent.node, true, intent.ltime, this.#env.now())
+      const isNew = this.#members.rememberIntent(intent.node, 'leave', intent.ltime, this.#env.now())
       if (isNew && intent.prune) this.#pruned.add(intent.node, intent.ltime, Number.POSITIVE_INFINITY, this.#env.now())
       return isNew
     }
@@ -452,10 +475,24 @@ export class Serf implements Layer<SerfMessage> {
     return true
   }
 
+  /** Applies a leave from the push-pull of the peer `from`, which may be about a previous instance of the member. */
+  #applyReportedLeave(from: PeerId, intent: LeaveIntent): void {
+    const { node, ltime } = intent
+    const entry = this.#members.get(node)
+    if (entry === undefined) return void this.#members.rememberIntent(node, 'reported-leave', ltime, this.#env.now())
+    const isSecondHand = entry.peer !== from && node !== this.#membership.node
+    if (entry.status !== 'alive' || !isSecondHand) return void this.#applyLeave(intent)
+    if (ltime <= Math.max(entry.statusLtime, entry.reportedLeaveLtime)) return
+    if (!mayBeLeaving(entry)) entry.goneAt = this.#env.now()
+    entry.reportedLeaveLtime = ltime
+    this.#leaveChecker.schedule()
+  }
+
   #markLeaving(entry: SerfMemberEntry): void {
     if (entry.status === 'alive') {
       entry.status = 'leaving'
       entry.goneAt = this.#env.now()
+      this.#leaveChecker.schedule()
       this.#emit({ type: 'leaving', member: snapshot(entry) })
     } else if (entry.status === 'failed') {
       entry.status = 'left'
@@ -473,6 +510,7 @@ export class Serf implements Layer<SerfMessage> {
   /** Marks a `leaving` member as alive again. */
   #cancelLeaving(entry: SerfMemberEntry): void {
     entry.status = 'alive'
+    entry.reportedLeaveLtime = 0
     this.#pruned.clear(entry.node)
   }
 
@@ -588,7 +626,9 @@ export class Serf implements Layer<SerfMessage> {
 
   #mergeIntents(from: PeerId, { leftMembers, statusLtimes }: SerfState): void {
     const merge = (intent: JoinIntent | LeaveIntent): void => {
-      if (this.#witnessIntent(from, intent)) this.#applyIntent(intent)
+      if (!this.#witnessIntent(from, intent)) return
+      if (intent.tag === SERF_TAGS.joinIntent) this.#applyJoin(intent)
+      else this.#applyReportedLeave(from, intent)
     }
     const left = new Set(leftMembers)
     for (const node of left)
@@ -658,11 +698,11 @@ export class Serf implements Layer<SerfMessage> {
   #reap(): void {
     const now = this.#env.now()
     for (const entry of this.#members.entries()) {
+      if (mayBeLeaving(entry) && now - entry.goneAt > LEAVING_TIMEOUT_MS) this.#cancelLeaving(entry)
       if (entry.status === 'alive') continue
       const retentionMs = entry.status === 'left' ? this.#options.tombstoneTimeoutMs : this.#options.reconnectTimeoutMs
       const isGone = entry.status === 'left' || entry.status === 'failed'
       if (isGone && (now - entry.goneAt > retentionMs || isVisitor(entry.node))) this.#expire(entry)
-      if (entry.status === 'leaving' && now - entry.goneAt > LEAVING_TIMEOUT_MS) this.#cancelLeaving(entry)
     }
     for (const entry of this.#members.excessGone()) this.#expire(entry)
     this.#reconnector.prune()
