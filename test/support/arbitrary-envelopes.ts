@@ -51,6 +51,7 @@ import {
   HEARTBEAT_PROTOCOL,
   HEARTBEAT_TAGS,
 } from '../../packages/hearsay/src/membership/detection/phi/heartbeats/protocol.ts'
+import { COPIES_PROTOCOL, COPIES_TAGS } from '../../packages/hearsay/src/plugin-api/stored-copies/protocol.ts'
 import { HYPARVIEW_TAGS } from '../../packages/hearsay/src/replication/overlay/protocol/hyparview/messages.ts'
 import { HYPARVIEW_PROTOCOL } from '../../packages/hearsay/src/replication/overlay/protocol/hyparview/protocol.ts'
 import { PLUMTREE_TAGS } from '../../packages/hearsay/src/replication/overlay/protocol/plumtree/messages.ts'
@@ -73,6 +74,7 @@ export const BUILT_IN_PROTOCOLS: readonly Protocol[] = [
   AGGREGATION_PROTOCOL,
   ANNOUNCE_PROTOCOL,
   BATCH_PROTOCOL,
+  COPIES_PROTOCOL,
   CRDT_PROTOCOL,
   ENDPOINT_PROTOCOL,
   FLOW_PROTOCOL,
@@ -316,6 +318,29 @@ export const envelopes: fc.Arbitrary<Envelope> = fc.oneof(
     hasState: flag,
     names: fc.array(fc.string(), { maxLength: 8 }),
   }),
+  of(COPIES_PROTOCOL, COPIES_TAGS.list, { id: uint, folder: topic, isDatagram: flag }),
+  of(COPIES_PROTOCOL, COPIES_TAGS.listing, {
+    id: uint,
+    directory: topic,
+    copies: few(topic),
+    open: fc.record({ copy: topic, opening: uint }),
+  }),
+  of(COPIES_PROTOCOL, COPIES_TAGS.read, {
+    id: uint,
+    folder: topic,
+    copy: topic,
+    from: topic,
+    known: fc.record({ to: topic, hash }),
+  }),
+  of(COPIES_PROTOCOL, COPIES_TAGS.page, {
+    id: uint,
+    revision: hash,
+    rows: few(fc.record({ key: topic, value: bytes })),
+    next: topic,
+    unsaved: few(bytes),
+    hasGap: flag,
+  }),
+  of(COPIES_PROTOCOL, COPIES_TAGS.refusal, { id: uint, reason: uint, problem: topic }),
   of(PAYLOADS_PROTOCOL, PAYLOADS_TAGS.request, { id: hash }),
   of(PAYLOADS_PROTOCOL, PAYLOADS_TAGS.manifest, { bytes }),
   of(PAYLOADS_PROTOCOL, PAYLOADS_TAGS.have, { id: hash, first: uint, bits: bytes, wantsReply: flag }),

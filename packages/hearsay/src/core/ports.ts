@@ -314,6 +314,16 @@ export interface PeerSearch {
   poll(): void
 }
 
+/** Brings a replica what the members have stored on their disks under its name. */
+export interface StoredCopiesPort {
+  /**
+   * Returns whether the replica has the stored copies of all live members. The first call starts to collect them, so
+   * make it once the replica has synced with its open peers.
+   * @param hasSyncedState - Whether the replica has the state of a synced one. It then waits for no unreachable member.
+   */
+  isCollected(hasSyncedState: boolean): boolean
+}
+
 /** Reports some of the members that have registered `interest`. The list may be empty. */
 export interface PeersFoundEvent extends LayerEvent {
   readonly type: 'peers-found'

@@ -5,6 +5,7 @@ import type { ClosableStorage } from '../host/host.ts'
 import type { Context } from './context.ts'
 import { admitFolder, openDurableFolder } from './durable-folder.ts'
 import { openSecretCopy } from './shared-folder.ts'
+import { storedCopies } from './stored-copies/index.ts'
 
 /** The folder that keeps a store or a CRDT. */
 export interface ReplicaFolder {
@@ -22,9 +23,16 @@ export function namedFolder(context: Context, path: string): ReplicaFolder {
 }
 
 /**
- * Returns the folder of a replica that has no option `durable`, or undefined if the node has no data directory.
+ * Returns the folder of a store or CRDT, relative to a data directory. It is the same on every member.
  * @param type - Distinguishes replicas that have the same name, but cannot read each other's data.
  */
+export function replicaFolderName(kind: 'stores' | 'crdts', name: string, type = ''): string {
+  // The name alone may have characters that a folder cannot have, or differ from another name only in case.
+  const hash = toHex(sha256(encodeUtf8(JSON.stringify([name, type]))).subarray(0, 16))
+  return `${kind}/${name.replace(/[^\w-]/g, '_').slice(0, 40)}-${hash}`
+}
+
+/** Returns the folder of a replica that has no option `durable`, or undefined if the node has no data directory. */
 export function defaultFolder(
   context: Context,
   kind: 'stores' | 'crdts',
@@ -34,9 +42,8 @@ export function defaultFolder(
   const { host, settings } = context
   if (settings.dataDir === undefined) return undefined
   const dataDir = host.files.resolve(settings.dataDir)
-  // The name alone may have characters that a folder cannot have, or differ from another name only in case.
-  const hash = toHex(sha256(encodeUtf8(JSON.stringify([name, type]))).subarray(0, 16))
-  const path = `${dataDir}/${kind}/${name.replace(/[^\w-]/g, '_').slice(0, 40)}-${hash}`
+  const folderName = replicaFolderName(kind, name, type)
+  const path = `${dataDir}/${folderName}`
   return {
     path,
     async open(onFailure) {
@@ -46,7 +53,7 @@ export function defaultFolder(
       } catch (error) {
         throw fileError(error, path)
       }
-      return openSecretCopy(host, path, onFailure)
+      return context.use(storedCopies).claim(folderName, () => openSecretCopy(host, path, onFailure))
     },
   }
 }

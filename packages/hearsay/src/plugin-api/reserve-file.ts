@@ -37,10 +37,20 @@ export class ReserveFile {
   }
 
   /** Returns the saved entries, and creates the file if necessary. Call it once, while the folder is locked. */
-  async load(): Promise<Uint8Array[]> {
+  load(): Promise<Uint8Array[]> {
+    return this.#load(true)
+  }
+
+  /** Like {@link load}, but never writes. */
+  read(): Promise<Uint8Array[]> {
+    return this.#load(false)
+  }
+
+  async #load(mayCreate: boolean): Promise<Uint8Array[]> {
     const bytes = new Uint8Array(FILE_BYTES)
     try {
       const isAllocated = (await this.#files.stat(this.#path))?.size === FILE_BYTES
+      if (!isAllocated && !mayCreate) return []
       const file = await this.#files.open(this.#path, isAllocated ? 'r' : 'w')
       try {
         if (isAllocated) await file.read(bytes, 0)

@@ -139,9 +139,20 @@ function openUnlessBusy(
   })
 }
 
-/** Lists the copies that may have records, the newest first, and the copies that have been emptied. */
-async function listCopies({ files }: Disk, folder: string): Promise<Record<'used' | 'emptied', string[]>> {
-  const names = await files.list(folder).catch((): string[] => []) // opening creates the folder, or reports why it cannot
+/**
+ * Lists the copies that may have records, the newest first, and the copies that have been emptied.
+ * @param mustRead - Whether to reject if the folder exists, but cannot be listed. Otherwise opening it reports that.
+ */
+export async function listCopies(
+  { files }: Pick<Disk, 'files'>,
+  folder: string,
+  mustRead = false,
+): Promise<Record<'used' | 'emptied', string[]>> {
+  const names = await files.list(folder).catch((error: unknown): string[] => {
+    if (mustRead && Reflect.get(Object(error), 'code') !== 'ENOENT') throw fileError(error, folder)
+    return []
+  })
+  if (mustRead && names.length === 0) return { used: [], emptied: [] }
   const paths = names.filter((name) => COPY_NAME.test(name)).map((name) => `${folder}/${name}`)
   const copies = await Promise.all(
     [folder, ...paths].map(async (path) => {

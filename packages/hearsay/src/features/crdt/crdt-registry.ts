@@ -5,6 +5,7 @@ import type { Drain } from '../../node/leave.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { alreadyOpen, checkOpening, handleContext, subjectOf } from '../../plugin-api/handle.ts'
 import { defaultFolder, namedFolder } from '../../plugin-api/replica-folder.ts'
+import { storedCopies } from '../../plugin-api/stored-copies/index.ts'
 import { HybridClock } from '../../replication/clocks/hybrid-clock.ts'
 import { overlay } from '../../replication/overlay/index.ts'
 import { PLUMTREE_PROTOCOL } from '../../replication/overlay/protocol/plumtree/protocol.ts'
@@ -50,6 +51,7 @@ export class CrdtRegistry {
     this.#context = context
     const { host, settings, membership, trust: signatures } = context
     const discovery = context.use(rendezvous())
+    context.use(storedCopies)
     const tree = mountTree(context, CRDT_TREE, { rebuilds: 'once-used' })
     if (signatures) tree.layer.accepts = (from, payload) => verifyChanges(signatures, membership.nameOf(from), payload)
     const clock = new HybridClock(() => host.wallClock(), { node: host.random() })

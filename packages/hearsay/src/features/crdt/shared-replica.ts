@@ -2,16 +2,21 @@ import { HearsayError } from 'hearsay-common'
 import type { PeerId } from '../../core/env.ts'
 import { type LeaveOptions, type UnconfirmedState } from '../../node/leave.ts'
 import type { PluginContext } from '../../node/plugin.ts'
+import { handleContext } from '../../plugin-api/handle.ts'
 import { missingFindings, replicaCheck } from '../../plugin-api/ready.ts'
+import { replicaFolderName } from '../../plugin-api/replica-folder.ts'
 import { SiblingCopies } from '../../plugin-api/sibling-copies.ts'
+import { type CopyCollector, storedCopies, UnreadableCopyError } from '../../plugin-api/stored-copies/index.ts'
 import type { Finding } from '../../transport/ports.ts'
 import { LateFolder } from './late-folder.ts'
+import { ClosedCopyMerge } from './merge-closed-copy.ts'
 import type { CrdtReplicator } from './protocol/crdt-replicator.ts'
 import type { HandoverFailure } from './protocol/events.ts'
 import type { SavedValue } from './protocol/ports.ts'
 import type { Crdt, CrdtState } from './protocol/types/crdt.ts'
 import { Escrow } from './protocol/types/escrow.ts'
 import type { CrdtReplica } from './protocol/types/replica.ts'
+import type { ValuePeer } from './protocol/value-peers.ts'
 import { type CrdtOptions, type ReplicatedValueOwner, ReplicatedValue } from './replicated-value.ts'
 import { StrandedMonitor } from './stranded-monitor.ts'
 import type { ValueFolder } from './value-folder.ts'
@@ -45,6 +50,7 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
   readonly #replicator: CrdtReplicator
   readonly #name: string
   readonly #replica: CrdtReplica<S, Api>
+  readonly #storedCopies: CopyCollector
   readonly #handles = new Set<ReplicatedValue<Api>>()
   readonly #catchingUp: { readonly resolve: () => void; readonly reject: (error: Error) => void }[] = []
   /** Callbacks to run once the replica's updates have a writer id. */
@@ -69,7 +75,19 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
     this.type = type
     this.folder = folder
     const opened = folder instanceof LateFolder ? undefined : folder
-    this.#replica = replicator.open(name, type, folder && { ...opened?.takeContent(), journal: folder })
+    const identity = { name, kind: type.kind, isStrict: context.trust !== undefined }
+    this.#storedCopies = context.use(storedCopies).collectFor(handleContext(context, 'crdt', name), {
+      subject: this.subject,
+      folder: replicaFolderName('crdts', name, type.kind),
+      isInFolder: folder instanceof LateFolder,
+      isLoading: () => folder instanceof LateFolder && folder.isLoading,
+      fetch: (peer) => this.#fetch(peer, () => true),
+      beginMerge: (member) => new ClosedCopyMerge(identity, (deltas) => this.#mergeClosedCopy(member, deltas)),
+      onCopiesOf: (member) => replicator.syncOf(name)?.onStoredCopiesOf(member),
+      onProgress: () => context.run(() => replicator.onStoredCopies(name)),
+    })
+    const durable = folder && { ...opened?.takeContent(), journal: folder }
+    this.#replica = replicator.open(name, type, durable, this.#storedCopies)
     const { value } = this.#replica
     this.#stranded = value instanceof Escrow ? new StrandedMonitor(context, name, value) : undefined
     this.released = this.#closed.promise.then(() => folder?.close())
@@ -95,7 +113,7 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
   }
 
   get missing(): readonly string[] {
-    return this.#replicator.missing(this.#name)
+    return [...new Set([...this.#replicator.missing(this.#name), ...this.#storedCopies.unreachable])]
   }
 
   get finding(): Finding | undefined {
@@ -136,6 +154,7 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
 
   onClosed(failure: HandoverFailure | undefined): void {
     this.#phase = 'closed'
+    this.#storedCopies.close()
     this.#stranded?.stop()
     this.#closed.resolve(failure)
     this.onPublished()
@@ -182,7 +201,9 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
 
   async catchUp(): Promise<void> {
     if (this.folder instanceof LateFolder) await this.folder.loaded()
+    this.#storedCopies.retry()
     await this.siblings.catchUp()
+    if (this.#replica.isEmpty) this.#storedCopies.assertNoneUnreadable()
   }
 
   #restore(saved: SavedValue<S>, folder: ValueFolder<S>): void {
@@ -199,26 +220,41 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
       isClosed: () => !this.isOpen,
       peers: () => this.#replicator.syncOf(this.#name)?.peers.live.map(({ id }) => id) ?? [],
       sync: () => this.#sync(),
-      fetch: (peer) => this.#fetchCopy(peer),
+      fetch: (peer) => this.#fetch(peer, hasReadFolder),
       merge: (other) => this.#mergeCopy(folder?.rowsOf(other)),
     })
   }
 
-  #fetchCopy(peer: PeerId): Promise<boolean> {
+  #fetch(peer: PeerId, isWanted: (peer: ValuePeer) => boolean): Promise<boolean> {
     const result = Promise.withResolvers<boolean>()
     const cancel = this.#context.host.schedule(FETCH_TIMEOUT_MS, () => result.resolve(false))
-    this.#context.run(() => this.#replicator.syncOf(this.#name)?.fetch(peer, (hasCopy) => result.resolve(hasCopy)))
+    this.#context.run(() => this.#replicator.syncOf(this.#name)?.fetch(peer, isWanted, result.resolve))
     return result.promise.finally(cancel)
   }
 
   async #mergeCopy(rows: Iterable<Uint8Array> | undefined): Promise<boolean> {
-    const context = this.#context
     for (const row of rows ?? []) {
-      if (!this.isOpen || !context.run(() => this.#replicator.syncOf(this.#name)?.mergeSaved(row))) return false
-      await new Promise<void>((resolve) => context.host.defer(resolve))
+      if (!this.isOpen || (await this.#mergeSaved(row)) !== undefined) return false
     }
     await this.#flush()
     return rows !== undefined
+  }
+
+  async #mergeClosedCopy(member: PeerId, deltas: readonly Uint8Array[]): Promise<void> {
+    for (const delta of deltas) {
+      if (this.#phase === 'closed') return
+      const rejection = await this.#mergeSaved(delta)
+      if (rejection !== undefined) throw new UnreadableCopyError(rejection)
+    }
+    if (this.isOpen) this.#context.run(() => this.#replicator.onClosedCopy(this.#name, member))
+  }
+
+  /** Merges a row of another folder, and lets the event loop run. Resolves with the reason if the row is rejected. */
+  async #mergeSaved(row: Uint8Array): Promise<string | undefined> {
+    const context = this.#context
+    const rejection = context.run(() => this.#replicator.syncOf(this.#name)?.mergeSaved(row))
+    await new Promise<void>((resolve) => context.host.defer(resolve))
+    return rejection
   }
 
   async #sync(): Promise<void> {
@@ -280,4 +316,9 @@ export class SharedReplica<S extends CrdtState<S>, Api> {
     const isOnDisk = this.folder?.isSaved ?? false
     return failure && unconfirmedState(this.#name, failure, { isOnDisk, isEscrow: this.#stranded !== undefined })
   }
+}
+
+/** Returns whether a peer's replica has the content of a folder. */
+function hasReadFolder({ isSynced, isDurable, canTakeOver }: ValuePeer): boolean {
+  return isSynced && (isDurable || !canTakeOver)
 }

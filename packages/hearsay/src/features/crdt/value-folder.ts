@@ -33,6 +33,32 @@ interface Header {
   next: number
 }
 
+/** Says which folders a replica can merge. */
+export interface ValueIdentity {
+  readonly name: string
+  readonly kind: string
+  readonly isStrict: boolean
+}
+
+/**
+ * Returns the snapshot and the deltas in the rows of another member's folder.
+ * @throws {Error} If a row is damaged, or the folder has another value or format.
+ */
+export function savedDeltas(
+  rows: ReadonlyMap<string, Uint8Array>,
+  { name, kind, isStrict }: ValueIdentity,
+): Uint8Array[] {
+  const header = readHeader({ get: (key) => rows.get(key), entries: () => rows }, 'on that member')
+  if (header === undefined || header.first === header.next) return []
+  if (header.name !== name || header.kind !== kind) throw new Error('it holds another value')
+  if (isStrict && header.version !== SIGNED_VERSION)
+    throw new Error('it was written before strict mode, so its member must open it once')
+  if (!isStrict && header.version !== FORMAT_VERSION) throw new Error('it was written in strict mode')
+  const deltas: Uint8Array[] = []
+  for (let row = header.first; row < header.next; row++) deltas.push(verified(rows.get(keyOf(row)), `row ${row}`))
+  return deltas
+}
+
 /** The state of a CRDT in a data folder: a snapshot, followed by a log of deltas. */
 export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
   readonly path: string
@@ -285,7 +311,7 @@ function encodeHeader({ version, name, kind, first, next }: Header): Uint8Array 
  * Reads a folder's header, or returns undefined for an empty folder. In every format version, the header begins with
  * the version number and ends with a checksum.
  */
-function readHeader(storage: RecordStorage, path: string): Header | undefined {
+function readHeader(storage: Pick<RecordStorage, 'get' | 'entries'>, path: string): Header | undefined {
   const bytes = storage.get(HEADER_KEY)
   if (bytes === undefined) {
     const [first] = storage.entries('')

@@ -8,10 +8,14 @@ import type { UnconfirmedState } from '../../node/leave.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { encodeValue } from '../../plugin-api/codec.ts'
 import { type Context, nameOf } from '../../plugin-api/context.ts'
+import { handleContext } from '../../plugin-api/handle.ts'
+import { replicaFolderName } from '../../plugin-api/replica-folder.ts'
 import type { ReserveFile } from '../../plugin-api/reserve-file.ts'
 import { SiblingCopies } from '../../plugin-api/sibling-copies.ts'
+import type { CopyCollector, StoredCopies } from '../../plugin-api/stored-copies/index.ts'
 import { Turn } from '../../plugin-api/turn.ts'
 import { mayWrite, type Partition, type PartitionApi, type PartitionPolicy } from '../partition/index.ts'
+import { ClosedCopyMerge } from './merge-closed-copy.ts'
 import { mergeCopy } from './merge-copy.ts'
 import type { HandoverResult } from './protocol/handover.ts'
 import type { MultiplexedStore } from './protocol/multiplexed-store.ts'
@@ -39,6 +43,7 @@ export interface StoreServices {
   readonly context: Context
   readonly multiplexer: StoreMultiplexer
   readonly detector: PartitionApi
+  readonly storedCopies: StoredCopies
 }
 
 /** An open store of any value type. */
@@ -74,6 +79,7 @@ export class OpenStore<T> {
   /** Resolves when the replica is closed and its folder is unlocked. */
   readonly released: Promise<void>
   readonly siblings: SiblingCopies
+  readonly #storedCopies: CopyCollector
   readonly #services: StoreServices
   readonly #options: ValidatedStoreOptions<T>
   readonly #storage: ClosableStorage | undefined
@@ -104,8 +110,18 @@ export class OpenStore<T> {
     const { context, multiplexer } = services
     const { host } = context
     this.#adapter = storage && new AsyncStorageAdapter(storage, context, (error) => this.#abandon(error))
+    this.#storedCopies = services.storedCopies.collectFor(handleContext(context, 'store', name), {
+      subject: `store "${name}"`,
+      folder: replicaFolderName('stores', name),
+      isInFolder: options.isInDataDir && storage !== undefined,
+      isLoading: () => !this.replica.isLoaded,
+      fetch: (peer) => this.#fetchOpenCopy(peer),
+      beginMerge: () => new ClosedCopyMerge(this),
+      onProgress: () => context.run(() => this.multiplexed.onStoredCopies()),
+    })
     const setup = {
       storage: this.#adapter,
+      storedCopies: this.#storedCopies,
       wallMs: () => host.wallClock(),
       defer: (action: () => void) => host.afterCallback(() => context.run(action)),
       conflicts: encodedPolicies(options.codec, options.conflicts),
@@ -127,6 +143,7 @@ export class OpenStore<T> {
       this.multiplexed = context.run(() => multiplexer.open(name, setup, options.settings))
     } catch (error) {
       this.#releasing = Promise.resolve()
+      this.#storedCopies.close()
       throw error
     }
     this.replica = this.multiplexed.replica
@@ -169,7 +186,7 @@ export class OpenStore<T> {
   }
 
   get missing(): readonly string[] {
-    return this.multiplexed.missing
+    return [...new Set([...this.multiplexed.missing, ...this.#storedCopies.unreachable])]
   }
 
   get progress(): number {
@@ -261,14 +278,21 @@ export class OpenStore<T> {
     if (this.#turn.next !== undefined) await this.#turn.next // so that a loop of writes cannot starve the network
   }
 
-  /** Resolves when this replica has synced with a peer, or has found that the store is not open on any peer. */
+  /** Resolves when this replica has synced with its peers, and has what the members have stored. */
   async catchUp(): Promise<void> {
     if (this.#isClosed) return
     if (this.#failure !== undefined) throw this.#failure
+    this.#storedCopies.retry()
     await this.siblings.catchUp()
-    if (this.replica.isComplete) return
+    const { size, tombstones, isComplete } = this.replica
+    if (size + tombstones === 0 || !isComplete) this.#storedCopies.assertNoneUnreadable()
+    if (isComplete) return
     const { message, advice } = incompleteFinding(this.name)
     throw new HearsayError('ERR_NOT_CAUGHT_UP', `${message}. ${advice}`)
+  }
+
+  async #fetchOpenCopy(id: PeerId): Promise<boolean> {
+    return (await new Promise((resolve) => this.read(() => this.replica.compareWith(id, resolve)))) !== undefined
   }
 
   async #fetchCopy(id: PeerId): Promise<boolean> {
@@ -356,6 +380,7 @@ export class OpenStore<T> {
   /** Rejects the handle's pending operations, and makes all further calls fail. */
   closeHandle(): void {
     this.#isClosed = true
+    this.#storedCopies.close()
     for (const listener of [...this.#closeListeners]) listener()
     this.pending.rejectAll(this.#closedError())
   }

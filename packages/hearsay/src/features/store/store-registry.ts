@@ -19,6 +19,7 @@ import { openedWith, reuse, handleContext, subjectOf } from '../../plugin-api/ha
 import { missingFindings } from '../../plugin-api/ready.ts'
 import { defaultFolder, namedFolder } from '../../plugin-api/replica-folder.ts'
 import { ReserveFile } from '../../plugin-api/reserve-file.ts'
+import { storedCopies } from '../../plugin-api/stored-copies/index.ts'
 import { runInTurns } from '../../plugin-api/turn.ts'
 import { rendezvous } from '../../replication/rendezvous/index.ts'
 import type { Finding } from '../../transport/ports.ts'
@@ -98,7 +99,7 @@ export class StoreRegistry {
     const warn = (store: string, warning: NodeWarning): void => handleContext(context, 'store', store).warn(warning)
     this.#context = context
     this.#disk = context.use(diskMonitor())
-    this.#services = { context, multiplexer: mounted.layer, detector }
+    this.#services = { context, multiplexer: mounted.layer, detector, storedCopies: context.use(storedCopies) }
     mounted.on('store-rejected', (event) => {
       if (event.signature === 'untrusted') this.#untrustedAt.set(event.store, context.host.now())
       if (event.signature === 'invalid')

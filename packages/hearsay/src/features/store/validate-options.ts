@@ -31,6 +31,8 @@ export interface ValidatedStoreOptions<T> extends Pick<OpenStoreOptions, 'signal
   readonly conflicts: Readonly<Record<string, ConflictPolicy<T>>>
   readonly priorities: Readonly<Record<string, number>>
   readonly settings: StoreOptions
+  /** Whether the store is kept in the node's data directory, if it has one. */
+  readonly isInDataDir: boolean
 }
 
 /**
@@ -45,15 +47,7 @@ export function validateStoreOptions<T>(
 ): ValidatedStoreOptions<T> {
   checkName('store', name)
   checkOptions(options, OPEN_RULES)
-  const {
-    durable: _durable,
-    codec = 'bytes',
-    conflicts = {},
-    priorities = {},
-    policy = 'serve',
-    signal,
-    ...settings
-  } = options
+  const { durable, codec = 'bytes', conflicts = {}, priorities = {}, policy = 'serve', signal, ...settings } = options
   if (signal?.aborted === true)
     throw new HearsayError('ERR_ABORTED', `cannot open store "${name}": the signal is already aborted`)
   if (policy !== 'serve' && partition === undefined)
@@ -68,6 +62,7 @@ export function validateStoreOptions<T>(
     policy,
     priorities,
     settings: storeOptions(settings),
+    isInDataDir: durable === undefined,
     signal,
     conflicts: Object.fromEntries(
       Object.entries(conflicts).map(([prefix, one]) => [prefix, typeof one === 'function' ? bindContext(one) : one]),

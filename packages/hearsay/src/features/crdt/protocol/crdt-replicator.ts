@@ -2,7 +2,13 @@ import { type Steps, toHex } from 'hearsay-common'
 import type { Env, PeerId } from '../../../core/env.ts'
 import type { ConnectionLostEvent, LayerEvent, UndeliverableEvent } from '../../../core/event.ts'
 import type { Layer } from '../../../core/layer.ts'
-import type { DeliveredEvent, MemberGoneEvent, MemberJoinedEvent, PeersFoundEvent } from '../../../core/ports.ts'
+import type {
+  DeliveredEvent,
+  MemberGoneEvent,
+  MemberJoinedEvent,
+  PeersFoundEvent,
+  StoredCopiesPort,
+} from '../../../core/ports.ts'
 import type { HybridClock } from '../../../replication/clocks/hybrid-clock.ts'
 import { type Change, decodeChanges, encodeChanges } from './changes.ts'
 import type { CrdtReplicatorEvent, ValueProblem } from './events.ts'
@@ -83,13 +89,18 @@ export class CrdtReplicator implements Layer<CrdtReplicatorMessage> {
    * replica hands its state to the new replica.
    * @throws {Error} If the value is already open.
    */
-  open<S extends CrdtState<S>, Api>(name: string, type: Crdt<S, Api>, durable?: DurableValue<S>): CrdtReplica<S, Api> {
+  open<S extends CrdtState<S>, Api>(
+    name: string,
+    type: Crdt<S, Api>,
+    durable?: DurableValue<S>,
+    storedCopies?: StoredCopiesPort,
+  ): CrdtReplica<S, Api> {
     const previous = this.#open.get(name)
     if (previous?.sync.isClosing === false) throw new Error(`value "${name}" is already open`)
     const isSuccessor = previous?.sync.replica.kind === type.kind
     if (isSuccessor) previous.close(undefined)
     else previous?.abort()
-    const value = new OpenValue(this.#host, ++this.#lastId, name, type, durable)
+    const value = new OpenValue(this.#host, ++this.#lastId, name, type, durable, storedCopies)
     this.#open.set(name, value)
     this.#host.ports.rendezvous.register(value.sync.interest, () => value.hasState)
     if (isSuccessor) value.succeed(previous)
@@ -100,6 +111,18 @@ export class CrdtReplicator implements Layer<CrdtReplicatorMessage> {
   /** See {@link OpenValue.onRestored}. */
   onRestored(name: string): void {
     this.#open.get(name)?.onRestored()
+  }
+
+  /** Call it when the result of a value's `storedCopies.isCollected()` may have changed. */
+  onStoredCopies(name: string): void {
+    this.#open.get(name)?.step()
+  }
+
+  /** Call it when a value has merged the closed copy of a member, whose replicas of the value have therefore stopped. */
+  onClosedCopy(name: string, member: PeerId): void {
+    const value = this.#open.get(name)
+    const node = this.#host.ports.members.nameOf(member)
+    if (node !== undefined && value?.sync.peers.live.some(({ id }) => id === member) === false) value.onNodeGone(node)
   }
 
   /** Returns whether a value is open and has finished its first sync. */

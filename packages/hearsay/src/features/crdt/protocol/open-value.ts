@@ -1,6 +1,7 @@
 import { randomUint48 } from 'hearsay-common'
 import type { Env, TimerId } from '../../../core/env.ts'
 import { backedOff } from '../../../core/overload.ts'
+import type { StoredCopiesPort } from '../../../core/ports.ts'
 import type { HybridClock } from '../../../replication/clocks/hybrid-clock.ts'
 import { AntiEntropySchedule } from './anti-entropy-schedule.ts'
 import { CatchUp } from './catch-up.ts'
@@ -106,6 +107,7 @@ export class OpenValue<S extends CrdtState<S>, Api> {
   readonly #host: ValueHost
   readonly #openedAt: number
   readonly #journal: ValueJournal | undefined
+  readonly #storedCopies: StoredCopiesPort | undefined
   readonly #deltas: DeltaBuffer<S>
   readonly #schedule: AntiEntropySchedule
   /** The search for a writer id. It exists only while updates are waiting for an id. */
@@ -127,13 +129,21 @@ export class OpenValue<S extends CrdtState<S>, Api> {
   #isStepping = false
   #reportedUpdates = 0
 
-  constructor(host: ValueHost, id: number, name: string, type: Crdt<S, Api>, durable?: DurableValue<S>) {
+  constructor(
+    host: ValueHost,
+    id: number,
+    name: string,
+    type: Crdt<S, Api>,
+    durable?: DurableValue<S>,
+    storedCopies?: StoredCopiesPort,
+  ) {
     const { env, ports, node, clock } = host
     const random = (): number => env.random()
     this.#host = host
     this.#openedAt = env.now()
     this.id = id
     this.#journal = durable?.journal
+    this.#storedCopies = storedCopies
     this.#deltas = new DeltaBuffer(type)
     const token = randomUint48(random).toString(36)
     const { signatures } = ports
@@ -337,7 +347,11 @@ export class OpenValue<S extends CrdtState<S>, Api> {
   #stepCatchUp(catchUp: CatchUp, isPeriodic: boolean): void {
     const { env } = this.#host
     const { name } = this.sync
-    if (catchUp.step(isPeriodic)) {
+    const hasOpenStates = catchUp.step(isPeriodic)
+    const isIdle = hasOpenStates || catchUp.problem === 'source-lost' || catchUp.missing.length > 0
+    const hasSyncedState = this.sync.isSynced || this.sync.pulledFromSynced > 0
+    if (isIdle && this.#storedCopies?.isCollected(hasSyncedState) === false) return
+    if (hasOpenStates) {
       this.#catchUp = undefined
       this.#isAwaited = false
       if (!this.sync.isSynced && !this.sync.isClosing)

@@ -32,6 +32,13 @@ const ROUNDS_PER_SUMMARY = 8
 const HASH = new SipHash(new Uint8Array(16))
 const NOTHING = new Uint8Array(0)
 
+/** A call of {@link ValueSync.fetch}. */
+interface Fetch {
+  readonly since: number
+  readonly isWanted: (peer: ValuePeer) => boolean
+  readonly onDone: (hasCopy: boolean) => void
+}
+
 /** The services that the replicator provides to a {@link ValueSync}. */
 export interface ValueSyncSetup {
   readonly env: Env<CrdtReplicatorMessage, CrdtReplicatorEvent>
@@ -79,11 +86,14 @@ export class ValueSync {
    */
   readonly #firstSequence: number
   /** The calls of {@link fetch} that are in progress. */
-  readonly #fetches = new Map<PeerId, { readonly since: number; readonly onDone: (hasCopy: boolean) => void }>()
+  readonly #fetches = new Map<PeerId, Fetch>()
+  /** The synced peers that this replica has heard from during its first sync. */
+  readonly #seenSynced = new Set<PeerId>()
+  /** The members whose stored copies this replica has got during its first sync. */
+  readonly #storedOn = new Set<PeerId>()
   #sequence: number
   #hash: number | undefined
   #rounds = 0
-  #hasSeenSyncedPeer = false
   #hasEqualedSyncedPeer = false
 
   constructor(setup: ValueSyncSetup) {
@@ -103,7 +113,8 @@ export class ValueSync {
 
   /** Whether this replica knows a synced peer, but has not yet received state from any synced peer. */
   get lacksSyncedState(): boolean {
-    return !this.isSynced && this.#hasSeenSyncedPeer && !this.#hasEqualedSyncedPeer && this.pulledFromSynced === 0
+    if (this.isSynced || this.#hasEqualedSyncedPeer || this.pulledFromSynced > 0) return false
+    return this.#seenSynced.size > 0 && ![...this.#seenSynced].some((peer) => this.#storedOn.has(peer))
   }
 
   /** Returns the sequence number for the next request. The numbers strictly increase. */
@@ -128,10 +139,15 @@ export class ValueSync {
     )
   }
 
-  /** Merges a row of another worker's folder. Returns false if it is rejected. */
-  mergeSaved(delta: Uint8Array): boolean {
+  /** Merges a row of another folder. Returns the reason if it is rejected. */
+  mergeSaved(delta: Uint8Array): string | undefined {
     const merge = (): void => this.#merge(delta)
-    return problemOf(merge, () => {}) === undefined
+    return problemOf(merge, () => {})?.reason
+  }
+
+  /** Records that the replica has a member's stored copies. It then lacks nothing if that member closes the value. */
+  onStoredCopiesOf(member: PeerId): void {
+    if (!this.isSynced) this.#storedOn.add(member)
   }
 
   /** Starts a round of anti-entropy. */
@@ -152,17 +168,17 @@ export class ValueSync {
 
   /**
    * Fetches the state of a member that may not have the value open. `onDone` gets whether the state has arrived from a
-   * replica that has read its folder. It is not called if the member does not respond.
+   * replica that `isWanted` accepts. It is not called if the member does not respond.
    */
-  fetch(peer: PeerId, onDone: (hasCopy: boolean) => void): void {
-    this.#fetches.set(peer, { since: this.#sequence, onDone })
+  fetch(peer: PeerId, isWanted: Fetch['isWanted'], onDone: Fetch['onDone']): void {
+    this.#fetches.set(peer, { since: this.#sequence, isWanted, onDone })
     this.query(peer)
   }
 
   #stepFetch(id: PeerId, peer: ValuePeer | undefined): void {
     const fetch = this.#fetches.get(id)
     if (fetch === undefined || (peer !== undefined && peer.responded <= fetch.since)) return
-    const hasCopy = peer?.isSynced === true && (peer.isDurable || !peer.canTakeOver)
+    const hasCopy = peer !== undefined && fetch.isWanted(peer)
     if (hasCopy && peer.problem === undefined && peer.pulled <= fetch.since) return this.pull(peer)
     this.#fetches.delete(id)
     fetch.onDone(hasCopy)
@@ -203,7 +219,7 @@ export class ValueSync {
     }
     const peer = this.peers.update(from, message)
     if (message.kind !== this.replica.kind) return this.#onOtherKind(peer, message)
-    this.#hasSeenSyncedPeer ||= message.isSynced
+    if (message.isSynced && !this.isSynced) this.#seenSynced.add(from)
     const handle = (): void => {
       if (message.tag === CRDT_TAGS.digest) this.#onDigest(peer, message)
       else if (message.tag === CRDT_TAGS.status) this.#onStatus(peer, message)

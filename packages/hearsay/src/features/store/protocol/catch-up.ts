@@ -1,5 +1,5 @@
 import type { PeerId } from '../../../core/env.ts'
-import type { PeerSearch } from '../../../core/ports.ts'
+import type { PeerSearch, StoredCopiesPort } from '../../../core/ports.ts'
 import type { StoreReplica } from './replica/store-replica.ts'
 import { hasStatus, type StorePeer, type StorePeers } from './store-peers.ts'
 
@@ -15,6 +15,8 @@ export interface SyncHost {
    * running.
    */
   finishSearch(): PeerSearch | undefined
+  /** The copies on the members' disks. Undefined if the replica syncs only with open ones. */
+  readonly storedCopies: StoredCopiesPort | undefined
 }
 
 /** An incomplete replica that has synced with all its peers waits this many ticks (30 seconds) for a complete one. */
@@ -26,7 +28,8 @@ const RESYNC_TICKS = 40
 
 /**
  * Syncs a replica with its peers, in both directions. One peer is enough if that peer has already caught up. If no peer
- * has caught up, each might lack some records, so the replica syncs with all of them.
+ * has caught up, each might lack some records, so the replica syncs with all of them. In both cases, it then waits for
+ * the members' stored copies.
  */
 export class CatchUp {
   readonly #host: SyncHost
@@ -36,7 +39,8 @@ export class CatchUp {
   readonly #failed = new Set<PeerId>()
   /** The peers that have failed to fetch this replica's records. */
   readonly #refused = new Set<PeerId>()
-  #state: 'idle' | 'syncing' | 'failed' | 'done' = 'idle'
+  /** In the state `'synced'`, the replica has the records of a peer that has caught up. */
+  #state: 'idle' | 'syncing' | 'failed' | 'synced' | 'done' = 'idle'
   /** The ticks since the last sync ended. */
   #ticks = 0
 
@@ -56,6 +60,7 @@ export class CatchUp {
   /** Advances the catch-up. Call it whenever a peer appears, changes its status or disappears. */
   advance(): void {
     const { replica, peers } = this.#host
+    if (this.#state === 'synced' && this.#hasStoredCopies(true)) return this.#finish()
     if (this.#state !== 'idle' || !replica.isLoaded) return
     const remaining = peers.live.filter(({ id }) => !this.#synced.has(id))
     const sources = remaining.filter((peer) => hasStatus(peer, 'catchingUp') === false)
@@ -74,7 +79,7 @@ export class CatchUp {
     // there may be more holders than the replica keeps peers
     const holder = search.holders.find((id) => !this.#synced.has(id) && !this.#failed.has(id) && !peers.get(id))
     if (holder !== undefined && peers.add(holder, true) !== undefined) return this.#sync(holder, false)
-    if (this.#host.missing.length > 0) return
+    if (!this.#hasStoredCopies(!this.#host.isCatchingUp) || this.#host.missing.length > 0) return
     if (replica.isComplete || this.#ticks >= MAX_WAITING_TICKS) this.#finish()
   }
 
@@ -94,10 +99,9 @@ export class CatchUp {
     const { replica, peers } = this.#host
     const onSynced = (): void => {
       this.#synced.add(peer)
-      this.#state = 'idle'
+      this.#state = isEnough && replica.isComplete ? 'synced' : 'idle'
       this.#ticks = 0
-      if (isEnough && replica.isComplete) this.#finish()
-      else this.advance()
+      this.advance()
     }
     this.#state = 'syncing'
     replica.compareWith(peer, (difference) => {
@@ -111,6 +115,10 @@ export class CatchUp {
         this.#onFailed(peer)
       })
     })
+  }
+
+  #hasStoredCopies(hasSyncedState: boolean): boolean {
+    return this.#host.storedCopies?.isCollected(hasSyncedState) ?? true
   }
 
   #onFailed(peer: PeerId): void {

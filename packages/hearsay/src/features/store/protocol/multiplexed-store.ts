@@ -1,7 +1,7 @@
 import { encodeUtf8, hashText, sampleItems, SipHash } from 'hearsay-common'
 import type { Env, PeerId } from '../../../core/env.ts'
 import { invariant } from '../../../core/invariant.ts'
-import type { PeerDiscovery, PeerSearch } from '../../../core/ports.ts'
+import type { PeerDiscovery, PeerSearch, StoredCopiesPort } from '../../../core/ports.ts'
 import { sha256 } from '../../../core/sha256.ts'
 import { CatchUp } from './catch-up.ts'
 import type { StoreSettingsEvent } from './events.ts'
@@ -39,6 +39,8 @@ export interface StoreMultiplexerPorts {
 export interface MultiplexedStoreSetup extends Omit<StoreReplicaSetup, 'regions'> {
   /** The name of the store's value codec. Peers compare it with their own to detect a mismatch. */
   readonly codec?: string | undefined
+  /** Default: the store syncs only with open replicas. */
+  readonly storedCopies?: StoredCopiesPort | undefined
 }
 
 /** The timer kind for ticks. Lower numbers are reserved for the replica's timers. */
@@ -64,6 +66,7 @@ export class MultiplexedStore {
   readonly interest: Uint8Array
   readonly replica: StoreReplica
   readonly peers: StorePeers
+  readonly storedCopies: StoredCopiesPort | undefined
   recordsReceived = 0
   /** The number of records received from other regions. */
   crossRegionRecords = 0
@@ -93,6 +96,7 @@ export class MultiplexedStore {
     this.wireId = storeWireId(name)
     this.interest = sha256(encodeUtf8(`store ${name}`))
     this.#ports = ports
+    this.storedCopies = setup.storedCopies
     this.#status = REPLICA_STATUS.catchingUp + (setup.storage === undefined ? 0 : REPLICA_STATUS.durable)
     this.#env = new StoreEnv(env, { name, id, header: () => ({ store: this.wireId, status: this.#status }) })
     this.peers = new StorePeers(ports.members, {
@@ -191,6 +195,11 @@ export class MultiplexedStore {
     const { rendezvous, hasJoined } = this.#ports
     if (hasJoined()) this.#search = rendezvous.search(this.interest)
     rendezvous.lookup(this.interest)
+    this.#advance()
+  }
+
+  /** Call it when the result of `storedCopies.isCollected()` may have changed. */
+  onStoredCopies(): void {
     this.#advance()
   }
 

@@ -167,6 +167,11 @@ export class DeletionHistory {
     return latestStamp(tombstone).wallMs < Math.min(this.#recent[0].timeMs, this.#recent[1].timeMs)
   }
 
+  /** Whether any tombstone has been purged. Until then, {@link mayBeDeleted} is false for every version. */
+  get hasPurged(): boolean {
+    return this.#settled.timeMs > 0 && !this.#isStrict
+  }
+
   /** Records that a tombstone was purged. */
   onPurged(tombstone: StoreRecord): void {
     const { wallMs } = latestStamp(tombstone)

@@ -92,7 +92,7 @@ function merge(
 
 /** Returns whether any of the record's values might have been deleted by a tombstone that has since been purged. */
 export function mayBeDeleted(
-  table: RecordTable,
+  table: Pick<RecordTable, 'history' | 'isDamaged'>,
   ours: EncodedRecord | undefined,
   theirs: EncodedRecord,
   nowMs: number,

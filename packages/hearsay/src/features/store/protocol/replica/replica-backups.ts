@@ -47,7 +47,7 @@ export interface ReplicaBackupsHost {
 
 /** Reads a replica's records page by page for a backup, and restores records from a backup. */
 export class ReplicaBackups {
-  /** The number of `'merge'` restores in progress. */
+  /** The number of `'merge'` restores, and of merges of closed copies, in progress. */
   merges = 0
   readonly #host: ReplicaBackupsHost
 
@@ -144,6 +144,12 @@ export class ReplicaBackups {
         left = isStored && left > 0 ? 0 : left - 1
         if (left === 0) callback()
       })
+  }
+
+  /** Adds the newest entries of a closed copy's deletion history. Call this method before merging its records. */
+  adoptRecentHistory(history: EncodedHistory, callbacks: WriteCallbacks): void {
+    this.#host.records.history.mergeRecent(history, this.#host.wallMs())
+    this.#host.commit([], callbacks)
   }
 
   /** Adds a backup's deletion history. Call this method after all of the backup's records have been merged. */

@@ -9,6 +9,7 @@ import { Bandwidth } from './bandwidth.ts'
 import { CausalView } from './causal-view.ts'
 import { ChangeFeed, type OnKeyChange } from './change-feed.ts'
 import type { Divergence, FetchStats, StoreComparison } from './comparison.ts'
+import type { DeletionHistory } from './deletion-history.ts'
 import type { StoreEntry, StoreWrite, WriteCallbacks, WriteOptions } from './entry.ts'
 import type { StoreEvent } from './events.ts'
 import { MAX_ITEMS, type ObsoleteNotice, type RecordPush, STORE_TAGS, type StoreMessage } from './messages.ts'
@@ -21,10 +22,10 @@ import { priorityRanges } from './range-queue.ts'
 import { RangeServer } from './range-server.ts'
 import { RecordBuilder } from './record-builder.ts'
 import { RecordPusher } from './record-pusher.ts'
-import { decodeReceived, type Reception, receiveRecords } from './record-receiver.ts'
+import { decodeReceived, mayBeDeleted, type Reception, receiveRecords } from './record-receiver.ts'
 import type { RecordSignatures } from './record-signatures.ts'
 import { type Change, RecordTable, type VerifiedStorage } from './record-table.ts'
-import { decodeRecord, type EncodedRecord, hasValue, latestStamp } from './record.ts'
+import { decodeIfIntact, decodeRecord, type EncodedRecord, hasValue, latestStamp } from './record.ts'
 import { NO_REGIONS, type RemoteRegions } from './regions.ts'
 import { ReplicaBackups } from './replica-backups.ts'
 import { ReplicationAcks } from './replication-acks.ts'
@@ -244,6 +245,11 @@ export class StoreReplica implements Layer<StoreMessage> {
     return this.#records.firstSync.partialUntilMs <= this.#wallMs()
   }
 
+  /** The stored rows, for reading. */
+  get storage(): Pick<RecordStorage, 'entries'> {
+    return this.#records.storage
+  }
+
   /** The last completed comparison. */
   get comparison(): StoreComparison | undefined {
     return this.#antiEntropy.last
@@ -412,6 +418,39 @@ export class StoreReplica implements Layer<StoreMessage> {
     if (obsolete.length > 0) this.#setAside(obsolete, [])
     this.#commitLocal(changes, { onDurable })
     return rejected.length === 0
+  }
+
+  /**
+   * Merges records from another member's closed copy, and pushes the new ones to peers. An obsolete record is left out:
+   * it stays in that copy, whose member quarantines it at its next sync. Returns why a record was rejected, if any was.
+   * @param lacksOlder - Whether this replica is incomplete until it has the whole copy.
+   */
+  mergeClosed(
+    records: readonly Uint8Array[],
+    lacksOlder: boolean,
+    onDurable: (() => void) | undefined,
+  ): string | undefined {
+    const { changes, rejected } = this.#receive(records, this.#wallMs())
+    if (lacksOlder && changes.length > 0) this.#records.firstSync.onPartial(this.#env.self, this.#wallMs(), true)
+    this.#commitLocal(changes, { onDurable })
+    return rejected[0]?.reason
+  }
+
+  /**
+   * Quarantines those of `keys` that a closed copy may have deleted, with a tombstone that it has since purged.
+   * @param history - The copy's deletion history.
+   * @param theirs - The copy's records of these keys.
+   */
+  quarantineDeleted(keys: readonly string[], history: DeletionHistory, theirs: ReadonlyMap<string, Uint8Array>): void {
+    const copy = { history, isDamaged: (key: string) => theirs.has(key) }
+    const changes = keys.flatMap((key) => {
+      const before = this.#records.read(key)
+      const bytes = theirs.get(key)
+      const isObsolete = before && mayBeDeleted(copy, bytes && decodeIfIntact(bytes, key), before, this.#wallMs())
+      return isObsolete ? { key, before, after: undefined } : []
+    })
+    const records = changes.map(({ before }) => before)
+    if (records.length > 0) this.#setAside(records, changes)
   }
 
   /** Records that the first catch-up has ended. */
