@@ -161,7 +161,7 @@ export class Agent implements AsyncDisposable {
     if (claiming !== undefined) {
       claiming.catch(() => {}) // it is awaited below
       this.#servers.isWaiting = true
-      await this.#servers.listen(disk) // so that an operator can run `hearsay bootstrap`
+      await this.#listen() // so that an operator can run `hearsay bootstrap`
       await claiming
     }
     this.#handlers.start()
@@ -170,10 +170,18 @@ export class Agent implements AsyncDisposable {
     await this.#stores.openAtStartup((warning) => this.#warn(warning))
     this.#kv.start()
     invitationsOf(this.node).start()
-    if (claiming === undefined) await this.#servers.listen(disk)
+    if (claiming === undefined) await this.#listen()
     this.#servers.isWaiting = false
     await this.#dns.listen()
     await disk.attempt('the data directory', this.#options.dataDir ?? '', () => this.#acquireLock())
+  }
+
+  async #listen(): Promise<void> {
+    await this.#servers.listen(diskOf(this.node))
+    const { address, instance } = this.node
+    const { label, key, keyring } = this.#options
+    const source = (key ?? keyring) === undefined ? 'none' : 'configured'
+    await this.#lock?.register({ address, instance, label, key: source, http: this.httpAddress })
   }
 
   /** Takes the lock if a disk failure has prevented that so far. Stops the agent if another agent got there first. */

@@ -6,6 +6,7 @@ import { fileError, isDiskFailure, writeFileAtomically } from 'hearsay-common/io
 import { createFolder, NODE_FILES, WRITE_GUARDS } from 'hearsay-common/node'
 import { checkFolder, tryLock } from 'hearsay/unstable/admin'
 import { catalog } from 'hearsay/plugins'
+import { AGENT_FILES, type AgentContact } from './data-dir-files.ts'
 import { assertFormat, versionOf } from './services/journal.ts'
 import { listStoreFolders, storeFolder } from './store-folders.ts'
 
@@ -19,6 +20,8 @@ export const SNAPSHOT_FILE = '.snapshot'
 export interface DataDirLock {
   /** Takes the lock, unless it is held already. */
   acquire(): Promise<unknown>
+  /** Tells commands how to reach the agent. On a failing disk it does nothing, and they use the default address. */
+  register(contact: AgentContact): Promise<void>
   close(): Promise<void>
 }
 
@@ -32,7 +35,12 @@ export interface DataDirLock {
 export async function openDataDir(path: string, datacenter = 'dc1'): Promise<DataDirLock> {
   try {
     const lock = await lockDataDir(path, datacenter)
-    return { acquire: async () => {}, close: () => lock.close() }
+    const file = join(resolve(path), AGENT_FILES.contact)
+    const register = (contact: AgentContact): Promise<void> =>
+      writeFileAtomically(NODE_FILES, file, Date.now(), (write) => write(Buffer.from(JSON.stringify(contact)))).catch(
+        () => {},
+      )
+    return { acquire: async () => {}, register, close: () => lock.close() }
   } catch (error) {
     // A read-only directory that no agent has used is a mistake in the configuration.
     const isFull = (error as HearsayError).code === 'ERR_DISK_FULL'
@@ -61,6 +69,7 @@ async function deferLock(path: string, datacenter: string, diskError: unknown): 
   )
   return {
     acquire,
+    register: async () => {},
     async close() {
       await (await locking?.catch(() => undefined))?.close()
       WRITE_GUARDS.delete(path)
@@ -86,8 +95,9 @@ async function lockDataDir(path: string, datacenter: string, isRunning = false):
       throw new HearsayError('ERR_FOREIGN_CLUSTER', `${path} ${problem}: ${advice}`)
     }
     await access(path, constants.R_OK | constants.W_OK | constants.X_OK)
-    lock = await tryLock(join(path, '.lock'))
+    lock = await tryLock(join(path, AGENT_FILES.lock))
     if (lock === undefined) throw new HearsayError('ERR_BUSY', `${path} is locked`)
+    await rm(join(path, AGENT_FILES.contact), { force: true }) // another agent may have those ports by now
     for (const folder of folders)
       await checkFolder(folder, folder === strong ? 'strong' : 'replicated').catch((error: HearsayError) => {
         if (error.code !== 'ERR_CORRUPT' || !stores.includes(folder)) throw error // the agent runs without such a store

@@ -291,5 +291,7 @@ export function saveBackup(
   }).finally(() => chunks.return(undefined))
 }
 
-export { tryLock } from './platform/storage/folder-lock.ts'
+export { readContact, readGeneratedKey, readRunningProcesses, readSavedKeys } from './platform/data-dir-reader.ts'
+export { isLocked, tryLock } from './platform/storage/folder-lock.ts'
+export type { NodeContact } from './plugin-api/data-directory.ts'
 export { folderGuard } from './plugin-api/durable-folder.ts'

@@ -9,3 +9,8 @@ export function bindHostFor(seeds: readonly string[]): string {
   if (seeds.every((seed) => seed.startsWith('[::1]'))) return '[::1]'
   return seeds.every((seed) => seed.startsWith('[')) ? '[::]' : '0.0.0.0'
 }
+
+/** Returns the address at which this machine reaches a `host:port` that it listens on. */
+export function localAddress(bound: string): string {
+  return bound.replace(/^0\.0\.0\.0:/, '127.0.0.1:').replace(/^\[::]:/, '[::1]:')
+}

@@ -1,8 +1,5 @@
-import { once } from 'node:events'
-import { connect } from 'node:net'
 import { type Command, Option } from 'commander'
-import { DEFAULT_HTTP_ADDRESS } from '../default-address.ts'
-import { CliError, EXIT } from './exit-codes.ts'
+import { chooseTarget } from './choose-target.ts'
 import { collect } from './repeatable-options.ts'
 import type { Visit, VisitFlags } from './visitor.ts'
 
@@ -17,6 +14,7 @@ const OWN_REPLICA = ['diff', 'repair', 'quarantine', 'accept-data-loss']
 
 /** Each flag sets the agent's setting of the same name. */
 const FLAGS = {
+  dataDir: ['--data-dir <DIR>', 'reach the process that runs with this data directory (HEARSAY_DATA_DIR)'],
   join: ['--join <SEED>', 'join through this member for as long as the command runs (HEARSAY_JOIN); repeatable'],
   keyFile: ['--key-file <FILE>', 'file with the cluster key (HEARSAY_KEY_FILE or HEARSAY_KEY)'],
   bind: ['--bind <HOST:PORT>', 'gossip address of this command (default: a free port)'],
@@ -37,8 +35,9 @@ export function allowVisit(parent: Command): Command {
     command.hook('preAction', async () => {
       const flags: VisitFlags = Object.fromEntries(Object.entries(command.opts()).filter(([name]) => name in FLAGS))
       const isLocal = command.name() === 'take-over' // it is for an application, and never calls an agent
-      if (!isLocal && !(await wantsVisit(flags, command.opts()['http']))) return
-      visit = await (await import('./visitor.ts')).startVisit(flags, isLocal)
+      const target = await chooseTarget(flags, Boolean(command.opts()['http']), isLocal)
+      if (target.via === 'agent') return void (target.http && command.setOptionValue('http', target.http))
+      visit = await (await import('./visitor.ts')).startVisit(flags, target.local, isLocal)
       command.setOptionValue('visitor', visit.agent)
     })
   }
@@ -48,22 +47,4 @@ export function allowVisit(parent: Command): Command {
 /** Leaves the cluster, if a command has joined one. */
 export async function endVisit(): Promise<void> {
   await visit?.end().finally(() => (visit = undefined))
-}
-
-/** An agent's own container has `HEARSAY_JOIN` too, so the variable counts only where there is no agent. */
-async function wantsVisit(flags: VisitFlags, http: unknown): Promise<boolean> {
-  const { HEARSAY_JOIN, HEARSAY_HTTP_ADDR, CONSUL_HTTP_ADDR } = process.env
-  if (Object.keys(flags).length > 0) {
-    if ('join' in flags || HEARSAY_JOIN) return true
-    throw new CliError(EXIT.usage, '--key-file, --bind and --advertise need a seed: add --join, or set HEARSAY_JOIN')
-  }
-  if (!HEARSAY_JOIN || http || HEARSAY_HTTP_ADDR || CONSUL_HTTP_ADDR) return false
-  const { hostname, port } = new URL(`http://${DEFAULT_HTTP_ADDRESS}`)
-  const socket = connect(Number(port), hostname)
-  const isAbsent = await once(socket, 'connect', { signal: AbortSignal.timeout(1000) }).then(
-    () => false,
-    () => true,
-  )
-  socket.destroy()
-  return isAbsent
 }

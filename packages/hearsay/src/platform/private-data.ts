@@ -18,7 +18,7 @@ import { loadLmdb } from './storage/lmdb-file.ts'
  * The file with a generated key. A data directory is often inside a project, which a development server may serve. With
  * their defaults, Express 4 hides only files whose own name starts with a dot, and Vite hides `*.pem`.
  */
-const KEY_FILE = '.key.pem'
+export const KEY_FILE = '.key.pem'
 const DATA_FOLDERS = ['maps', 'stores', 'crdts', 'strong-store']
 const STICKY_BIT = 0o1000
 
@@ -124,6 +124,12 @@ async function shareKey(folder: string, key: string): Promise<string> {
       .finally(() => rm(tempPath, { force: true }))
     await flushFolder(folder)
   }
+  return readKeyFile(folder)
+}
+
+/** Returns the generated key in a folder. @throws {HearsayError} `ERR_BAD_KEY` or `ERR_FILE`. */
+export function readKeyFile(folder: string): string {
+  const path = join(folder, KEY_FILE)
   const stored = readJson(NODE_FILES, path, undefined)
   if (typeof stored === 'string' && /^[\w+/]{43}=$/.test(stored)) return stored
   throw new HearsayError(

@@ -148,14 +148,26 @@ function readMachine({ host }: Context, folder: string): Omit<DirectoryIdentity,
   return [id, createdAt].every((number) => Number.isSafeInteger(number) && number >= 0) ? { id, createdAt } : undefined
 }
 
-/** The contents of an address file. */
-interface Registration {
+/** What another process needs to join a node, apart from the key itself. */
+export interface NodeContact {
   readonly address: string
   readonly instance: string
+  readonly label?: string | undefined
+  /** Where the node's key comes from. A `generated` key is in the data directory. Version 0.7.0 did not write it. */
+  readonly key?: 'generated' | 'configured' | 'none'
+}
+
+/** The contents of an address file. */
+interface Registration extends NodeContact {
   /** Copied from a running process, if there is one. A clone of the directory therefore gets another. */
   readonly group: string
   /** The process's {@link GENERATION}. The first one did not write it. */
   readonly generation?: number
+}
+
+function keySourceOf({ isKeyPrivate, keys }: Context['settings']): NodeContact['key'] {
+  if (isKeyPrivate === true) return 'generated'
+  return keys === undefined ? 'none' : 'configured'
 }
 
 /**
@@ -312,7 +324,7 @@ class ProcessRegistry implements StartGate {
   }
 
   async #register(): Promise<boolean> {
-    const { host, node } = this.#context
+    const { host, node, settings } = this.#context
     const turn = await this.#takeTurn()
     if (turn === undefined) return false
     try {
@@ -335,6 +347,8 @@ class ProcessRegistry implements StartGate {
       await writeSecretJson(writer, `${this.#folder}/${this.slot}.address`, {
         address: node.address,
         instance: node.instance,
+        label: settings.label,
+        key: keySourceOf(settings),
         group: this.group,
         generation: GENERATION,
       })

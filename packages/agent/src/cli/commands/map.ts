@@ -14,5 +14,6 @@ export function mapCommand(): Command {
     'hearsay map ls carts user:',
     'hearsay map get carts user:asha',
     'hearsay map largest carts',
+    'hearsay map ls --data-dir /var/lib/shop/hearsay',
   ])
 }

@@ -35,7 +35,7 @@ export function findDefaultKeyring(
 ): DefaultKeyring {
   const id = idOf(configured)
   const prefix = `${folder}/${name}-`
-  const paths = listNewestFirst(files, folder, prefix)
+  const paths = listKeyringFiles(files, folder, name)
   const warningFor = (path: string): string | undefined =>
     paths.length === 0 || path === paths[0]
       ? undefined
@@ -67,10 +67,12 @@ export async function saveConfiguration(writer: FileWriter, keyring: DefaultKeyr
   await writeSecretJson(writer, `${path}.history`, { ...readKeyHistory(writer.files, path), configured })
 }
 
-function listNewestFirst(files: FileSystem, folder: string, prefix: string): string[] {
+/** Returns the paths of a folder's keyring files, newest first. @throws {HearsayError} `ERR_FILE`. */
+export function listKeyringFiles(files: FileSystem, folder: string, name: string): string[] {
+  const prefix = `${folder}/${name}-`
   try {
     return (files.statSync(folder) === undefined ? [] : files.listSync(folder))
-      .map((name) => `${folder}/${name}`)
+      .map((entry) => `${folder}/${entry}`)
       .filter((path) => path.startsWith(prefix) && /^[\da-f]{8}$/.test(path.slice(prefix.length)))
       .map((path) => ({ path, at: files.statSync(path)?.modifiedAtMs ?? 0 }))
       .toSorted((a, b) => b.at - a.at)

@@ -44,7 +44,11 @@ export async function tryLock(folder: string): Promise<Lock | undefined> {
   }
 }
 
-/** Returns whether a folder is locked. Changes nothing, and needs no response from the holder. Rejects if in doubt. */
+/**
+ * Returns whether a folder is locked. Changes nothing, and needs no response from the holder. Rejects if in doubt.
+ * @example
+ * const isInUse = await isLocked('lock')
+ */
 export async function isLocked(folder: string): Promise<boolean> {
   if (IS_WINDOWS) return existsSync(folder) && isListening(pipeOf(folder))
   const system = await loadSystemCalls()
