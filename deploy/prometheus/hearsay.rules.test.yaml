@@ -78,6 +78,7 @@ tests:
       - { series: 'hearsay_finding{job="a",instance="1",code="ERR_NO_WITNESS"}', values: '1x120' }
       - { series: 'hearsay_finding{job="a",instance="1",code="ERR_DISK_FULL"}', values: '1x120' }
       - { series: 'hearsay_finding{job="a",instance="1",code="ERR_NAME_SERVER"}', values: '1x120' }
+      - { series: 'hearsay_finding{job="a",instance="1",code="ERR_NEARLY_FULL"}', values: '1x120' }
       - { series: 'hearsay_finding{job="a",instance="1",code="ERR_STORE_FULL"}', values: '1x120' }
       - { series: 'hearsay_finding{job="a",instance="1",code="ERR_PORT_IN_USE"}', values: '1x120' }
       - { series: 'hearsay_finding{job="a",instance="1",code="ERR_BAD_CERTIFICATE"}', values: '1x120' }
@@ -113,6 +114,7 @@ tests:
           - { labels: '{alertname="HearsayFederationDown"}', value: 1 }
           - { labels: '{alertname="HearsayStrongStoreUnavailable"}', value: 1 }
           - { labels: '{alertname="HearsayDiskFailure"}', value: 1 }
+          - { labels: '{alertname="HearsayMapNearlyFull"}', value: 1 }
           - { labels: '{alertname="HearsayMapFull"}', value: 1 }
           - { labels: '{alertname="HearsayNameServerFailure"}', value: 1 }
           - { labels: '{alertname="HearsayCertificateProblem"}', value: 1 }

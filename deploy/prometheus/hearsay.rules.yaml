@@ -199,6 +199,14 @@ groups:
           summary: '{{ $labels.instance }} cannot write to its data directory'
           action: 'Run hearsay doctor there, and free space or repair the disk. The agent recovers without a restart.'
 
+      - alert: HearsayMapNearlyFull
+        expr: hearsay_finding{code="ERR_NEARLY_FULL"} == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'A sharded map on {{ $labels.instance }} has used 80% of its budget'
+          action: 'Compare hearsay_ring_budget_used_bytes with hearsay_ring_budget_bytes. Raise the heap limit or maxBytes, add members, or shorten the TTLs.'
+
       - alert: HearsayMapFull
         expr: hearsay_finding{code="ERR_STORE_FULL"} == 1
         for: 5m

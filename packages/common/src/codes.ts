@@ -174,7 +174,8 @@ export interface Codes {
    */
   ERR_FOREIGN_LABEL: 'WireError'
   /**
-   * A ring key had two states, usually after a partition or a pause, and one was discarded.
+   * A ring key had two states, usually after a partition or a pause, and one was discarded. Or both sides of a partition have
+   * changed a shard of a map without a quorum, which is now empty.
    * Remedy: Set the ring's `merge` option to keep both, or `requireQuorum: true` to serve on one side only.
    */
   ERR_HANDOFF_CONFLICT: 'warning'
@@ -314,6 +315,12 @@ export interface Codes {
    * Remedy: Check the name servers of this host, or those in `recursors`.
    */
   ERR_NAME_SERVER: 'finding'
+  /**
+   * Keys, used sessions and counts take 80% of a sharded map's memory budget. Beyond it, the map refuses writes, or logs idle
+   * users out.
+   * Remedy: Raise the heap limit or `maxBytes`, add members, or shorten the TTLs.
+   */
+  ERR_NEARLY_FULL: 'warning' | 'finding'
   /**
    * The sender or the receiver of a message is not a live member that speaks its protocol. A few are normal
    * whenever members join or fail.

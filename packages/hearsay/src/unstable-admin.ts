@@ -55,7 +55,7 @@ export { shardOf } from './core/placement.ts'
 export { compileExpression } from './features/serf/re2.ts'
 export { ExpressionBudget } from './features/serf/expression-budget.ts'
 export type { MapRecord } from './features/sharded-map/backup-records.ts'
-export { type ImportClock, type ImportedKey, type ImportKind, MapImport } from './features/sharded-map/map-import.ts'
+export { type ImportClock, type ImportedKey, type ImportKind, MapImport } from './adapters/import/map-import.ts'
 export {
   backUpMap,
   deleteMapKey,
@@ -67,6 +67,7 @@ export {
   scanMap,
   writeMapKey,
 } from './features/sharded-map/inspect.ts'
+export type { EntryClass, ImportMark, Label } from './features/sharded-map/protocol/label.ts'
 export type { ScannedEntry, ScanOptions } from './features/sharded-map/scan.ts'
 export type { TopicReport } from './features/topics/topic-report.ts'
 export { distance } from './membership/coordinates/coordinate.ts'

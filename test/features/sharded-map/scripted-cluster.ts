@@ -13,7 +13,9 @@ import { type LinkRecord, readRecords } from '../../../packages/hearsay/src/feat
 import type { Replication } from '../../../packages/hearsay/src/features/sharded-map/protocol/replication.ts'
 import { ReplicationLayer } from '../../../packages/hearsay/src/features/sharded-map/protocol/replication-layer.ts'
 import { join } from '../../../packages/hearsay/src/features/sharded-map/protocol/rope.ts'
-import { Entry, ShardCopy } from '../../../packages/hearsay/src/features/sharded-map/protocol/shard-copy.ts'
+import { Entry } from '../../../packages/hearsay/src/features/sharded-map/protocol/entry.ts'
+import { labelOf } from '../../../packages/hearsay/src/features/sharded-map/protocol/label.ts'
+import { ShardCopy } from '../../../packages/hearsay/src/features/sharded-map/protocol/shard-copy.ts'
 import { shardOf } from '../../../packages/hearsay/src/features/sharded-map/protocol/shards.ts'
 import { MemoryStorage } from '../../../packages/hearsay/src/features/store/protocol/replica/storage.ts'
 import { describeExchange, ScriptedRegister, ScriptedVoters } from './scripted-voters.ts'
@@ -94,7 +96,6 @@ class Member implements ShardOwnership, RingPeer {
       backups: 1,
       maxBytes: Infinity,
       budgetBytes: () => Infinity,
-      isCache: () => true,
       wallClock: () => 0,
       register,
       silentMs: () => Number.POSITIVE_INFINITY,
@@ -104,7 +105,7 @@ class Member implements ShardOwnership, RingPeer {
       graceMs: 0,
       elapsed,
       hasQuorum: () => this.isInTerm,
-      resolve: (_, ours, theirs) => (ours.version > theirs.version ? ours : theirs),
+      readOlder: () => new ShardCopy(),
     })
     // Each member has its own host, so it finds no other copies to adopt.
     if (disk !== undefined)
@@ -255,8 +256,9 @@ export class ScriptedCluster {
     const shard = replication.open(shardOf(key))
     if (shard === undefined) return void this.#output.push(`${name}: does not serve ${key}`)
     const stamp = replication.nextStamp(shard)
-    const entry = value === undefined ? undefined : new Entry(stamp, encodeUtf8(value), Infinity)
-    replication.write(shard, { ...stamp, entries: [[key, entry]], result: undefined }, (isCommitted) =>
+    const fields = { version: stamp.version, expiresAt: Infinity, label: labelOf('own'), uses: 0, usedAt: 0 }
+    const entry = value === undefined ? undefined : new Entry(fields, encodeUtf8(value))
+    replication.write(shard, { ...stamp, kind: 'write', entries: [[key, entry]] }, (isCommitted) =>
       this.#output.push(`${name}: ${isCommitted ? 'commits' : 'aborts'} ${describe(key, entry)}`),
     )
   }
@@ -267,6 +269,8 @@ export class ScriptedCluster {
     for (let events; (events = env.takeEvents() as ReplicationEvent[]).length > 0; env.advance(layer, 0)) {
       for (const event of events) {
         if (event.type === 'send-due') replication.flush()
+        if (event.type === 'diverged')
+          this.#output.push(`${name}: reports that its copy and ${event.member}'s have diverged`)
         if (event.type === 'loss') this.#output.push(`${name}: reports the loss of ${event.members.join(', ')}`)
       }
     }
@@ -303,7 +307,7 @@ export class ScriptedCluster {
       const key = this.#keys.get(Number(id))
       if (key === undefined) return []
       if (record === undefined) return `drop ${key}`
-      const from = new ByteReader(record.subarray(4)) // after the checksum
+      const from = new ByteReader(record.subarray(6)) // after the checksum and the format
       const [view] = [from.integer('a view'), from.integer('a digest'), from.double('a time')]
       return `${describe(key, ShardCopy.read(from, ANY_CLOCK).get(key))} in view ${view}`
     })

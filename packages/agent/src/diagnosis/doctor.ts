@@ -73,6 +73,7 @@ const OWN_CHECKS: Readonly<Record<string, string>> = {
   ERR_NO_WITNESS: 'quorum',
   ERR_UNAVAILABLE: 'availability',
   ERR_NO_BACKUP: 'backups',
+  ERR_NEARLY_FULL: 'memory',
   ERR_STORE_FULL: 'memory',
   ERR_BUSY: 'ring keys',
   ERR_DISK_FULL: 'disk',

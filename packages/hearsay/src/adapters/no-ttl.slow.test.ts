@@ -1,28 +1,8 @@
 /** An entry without a TTL stays, or its write fails. */
 import { expect, it } from 'vitest'
 import { KEYS, start } from '../../../../test/features/sharded-map/cluster.ts'
-import { CONDITIONS, OPERATIONS, type OpenShardedMap } from '../features/sharded-map/index.ts'
 import { RateLimitStore } from './express-rate-limit/index.ts'
-import { KeyvStore } from './keyv/index.ts'
 import { RateLimiterHearsay } from './rate-limiter-flexible/index.ts'
-
-const OPTIONS = { maxBytes: 100_000 }
-
-it('keeps the Keyv entries without a TTL that version 0.7.0 has stored as evictable', async () => {
-  const { net, add, all } = await start(0)
-  const { node, map } = await add(OPTIONS, { dataDir: '/data' })
-  const old = map as OpenShardedMap<unknown>
-  const operation = { type: OPERATIONS.cache, condition: CONDITIONS.always, ttlMs: Infinity }
-  await net.settle(old.change('::draft', { ...operation, argument: old.encode('text') }, {}))
-  await net.settle(node.leave())
-  const upgraded = (await net.restart(node)).shardedMap('m', OPTIONS)
-  const pages = Object.assign(new KeyvStore(upgraded, { evict: true }), { namespace: 'pages' })
-  await net.settle(upgraded.ready().then(() => net.sleep(1000)))
-  await all((key) => pages.set(key, 'x'.repeat(1000)))
-  await net.advance(5000)
-  expect(await all((key) => pages.has(key))).toContain(false)
-  expect(await net.settle(new KeyvStore(upgraded).get('draft'))).toBe('text')
-})
 
 it('keeps the points of a limiter whose points never expire, and refuses new keys in a full map', async () => {
   const { members, all } = await start(1, { maxBytes: 50_000 })

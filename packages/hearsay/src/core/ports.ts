@@ -195,8 +195,6 @@ export interface ShardOwnership {
    * members at the same versions.
    */
   digest(ownInstance: number): number
-  /** Returns whether an instance (one run of a member's process) is gone, and did not leave gracefully. */
-  hasFailed(instance: number): boolean
   /**
    * Returns whether an instance is a current peer that has told this node whether it has the ring open. Only an answer
    * since the last increase of `resets` counts.

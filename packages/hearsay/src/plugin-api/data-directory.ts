@@ -9,8 +9,8 @@ import { diskMonitor } from './disk-monitor.ts'
 import { admitFolder, foreignFolderError, readStamp, stampFolder } from './durable-folder.ts'
 import { fileWriter, readJson, writeSecretJson } from './json-file.ts'
 
-/** The version of the directory's layout. */
-const VERSION = 1
+/** The version of a new directory's layout, and the highest that a feature can require. */
+const VERSION = { first: 1, max: 2 } as const
 /** Increases when the processes of a release cannot share their votes with those of the previous one. */
 const GENERATION = 2
 /** What belongs to a directory's identity. The identity goes last, so that a crash leaves no copied file under a new one. */
@@ -44,6 +44,8 @@ export interface DataDirectory {
    * @throws {HearsayError} `ERR_FOREIGN_CLUSTER` or `ERR_CLOSED`.
    */
   open(): Promise<void>
+  /** Raises the directory's version, so that earlier releases refuse it. Call it before writing what they would misread. */
+  requireVersion(version: number): Promise<void>
   /** Returns an id that the running processes of the directory share, or an empty string. */
   group(): string
   /** Returns the number that this process alone has in the directory, or undefined if it has none yet. */
@@ -75,6 +77,7 @@ export const dataDirectory: Plugin<DataDirectory> = {
       const none = (): Promise<undefined> => Promise.resolve(undefined)
       return {
         open: none,
+        requireVersion: none,
         group: () => '',
         slot: () => undefined,
         isRegistered: () => false,
@@ -88,10 +91,10 @@ export const dataDirectory: Plugin<DataDirectory> = {
     const folder = host.files.resolve(settings.dataDir)
     const registry = new ProcessRegistry(context, folder)
     let stamping: ReturnType<typeof stampFolder> | undefined
+    const readVersion = (): number => Number(readJson(host.files, `${folder}/version`, VERSION.first))
     const check = (): void => {
-      const version = Number(readJson(host.files, `${folder}/version`, VERSION))
       const advice = 'upgrade hearsay, or use another directory'
-      if (version > VERSION)
+      if (readVersion() > VERSION.max)
         throw new HearsayError('ERR_UNSUPPORTED', `a newer version of hearsay has written ${folder}: ${advice}`)
       const replaced = clusterId.replacedSince(readStamp(context, folder) ?? clusterId.stamp)
       if (replaced === 'label' || replaced === 'key')
@@ -113,9 +116,16 @@ export const dataDirectory: Plugin<DataDirectory> = {
       await (await stamping)?.()
       await registry.close()
     })
+    let raising: Promise<void> = Promise.resolve()
     let machine: Omit<DirectoryIdentity, 'isEphemeral'> | undefined
     return {
       open: () => admitted,
+      requireVersion(version) {
+        const writer = { files: host.files, port: registry.slot }
+        const raise = async (): Promise<void> =>
+          readVersion() >= version ? undefined : writeSecretJson(writer, `${folder}/version`, version)
+        return (raising = raising.then(raise, raise))
+      },
       group: () => registry.group,
       slot: () => (registry.hasLock ? registry.slot : undefined),
       isRegistered: () => registry.isRegistered,
@@ -341,7 +351,7 @@ class ProcessRegistry implements StartGate {
       const writer = { files: host.files, port: this.slot }
       const version = `${this.#dataDir}/version`
       await Promise.all([
-        host.files.statSync(version) ?? writeSecretJson(writer, version, VERSION),
+        host.files.statSync(version) ?? writeSecretJson(writer, version, VERSION.first),
         readMachine(this.#context, this.#dataDir) ?? this.#createIdentity(),
       ])
       await writeSecretJson(writer, `${this.#folder}/${this.slot}.address`, {

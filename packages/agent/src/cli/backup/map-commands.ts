@@ -30,7 +30,10 @@ function restoreCommand(): Command {
     .argument('<MAP>', 'the name of the map')
     .argument('<FILE>', 'the backup on this machine')
     .option('--overwrite', 'also undo later writes and deletions, except those of sessions')
-    .option('--force', FORCE_HELP)
+    .option(
+      '--force',
+      'also fill lost shards that have deleted keys since; with --overwrite, also add cleared sessions',
+    )
     .option('--dry-run', 'list the keys that would change, and write nothing')
     .option('--from-map <NAME>', 'name of the map that was backed up, if it is another one')
     .action((name: string, path: string, flags: RestoreFlags & { readonly fromMap?: string }) =>

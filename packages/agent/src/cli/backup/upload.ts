@@ -1,4 +1,5 @@
 import type { RestoreResult } from 'hearsay'
+import type { ShardedMapRestoreResult } from 'hearsay/plugins'
 import type { RestoreChange } from 'hearsay/unstable/admin'
 import { escapeForTerminal, plural } from 'hearsay-common'
 import { Upload } from '../agent-connection.ts'
@@ -17,6 +18,9 @@ export interface RestoreFlags extends ClientOptions, SelectionOptions {
   readonly dryRun?: boolean
 }
 
+/** The result of restoring a store or a map. */
+export type UploadResult = RestoreResult & Partial<Pick<ShardedMapRestoreResult, 'leftOut' | 'explanation'>>
+
 /** The parameters of a request that name a store or a map. */
 type Selector = Readonly<Record<string, string | undefined>>
 
@@ -31,7 +35,7 @@ export async function restoreFile(
   const result = await untilInterrupted((signal) => uploadFile(noun, selector, path, flags, signal)).catch(
     rethrowFileError,
   )
-  const { restored, deleted, quarantined, skipped, superseded } = result
+  const { restored, deleted, quarantined, skipped, superseded, explanation } = result
   const counts = { restored, deleted, ...(noun === 'store' && { quarantined }), skipped }
   if (output.mode === 'json') output.json(result)
   printCounts(output, counts, flags)
@@ -39,13 +43,11 @@ export async function restoreFile(
     const advice = 'see "hearsay store quarantine"'
     process.stderr.write(`${plural(quarantined, 'key')} may have been deleted since the backup: ${advice}\n`)
   }
-  if (superseded === 0) return
-  const exception = noun === 'map' ? '; a session that has ended or changed is never restored' : ''
+  if (explanation) process.stderr.write(`left out ${escapeForTerminal(explanation)}\n`)
+  if (superseded === 0 || noun === 'map') return
   const advice =
     flags.overwrite === true ? '' : ': to undo that, add --overwrite, with --key or --prefix to select keys'
-  process.stderr.write(
-    `skipped ${plural(superseded, 'key')} deleted or overwritten since the backup${advice}${exception}\n`,
-  )
+  process.stderr.write(`skipped ${plural(superseded, 'key')} deleted or overwritten since the backup${advice}\n`)
 }
 
 /** Prints a restore's counts for people. After a dry run, standard output has only the list of changes. */
@@ -62,7 +64,7 @@ export async function uploadBackup(
   backup: Upload,
   flags: RestoreFlags,
   { signal, bar }: { readonly signal: AbortSignal; readonly bar: ProgressBar | undefined },
-): Promise<RestoreResult> {
+): Promise<UploadResult> {
   const { client, output } = createContext(flags)
   const { overwrite, force, prefix, key, dryRun } = flags
   const query = {
@@ -97,7 +99,7 @@ async function uploadFile(
   path: string,
   flags: RestoreFlags,
   signal: AbortSignal,
-): Promise<RestoreResult> {
+): Promise<UploadResult> {
   const { fileError, readFileChunks } = await import('hearsay-common/io')
   const { NODE_FILES } = await import('hearsay-common/node')
   const { ProgressBar } = await import('../output/progress.ts')

@@ -1,7 +1,8 @@
 /** hearsay/better-auth: a secondary storage for Better Auth's sessions, verification codes and rate limits, without Redis. */
 import { badOption, checkOptions } from 'hearsay-common'
-import { authKey, type ShardedMapSource, STORE_TIMEOUT } from '../../features/sharded-map/index.ts'
+import { type ShardedMapSource, STORE_TIMEOUT } from '../../features/sharded-map/index.ts'
 import { KeySpace } from '../key-value/key-space.ts'
+import { authClass, authKey, isListed, SESSION_LIST, sessionIn } from './stored-form.ts'
 
 /** Options for {@link hearsayStorage}. */
 export interface AuthStorageOptions {
@@ -27,9 +28,6 @@ export interface AuthStorage {
   readonly clear: () => Promise<void>
 }
 
-/** A session's key is its bare token. These are Better Auth's other keys that it deletes often. */
-const NO_SESSION = /^(?:active-sessions-|verification:|\|)/
-
 /**
  * Returns a secondary storage on a sharded map. Sessions and verification codes are never evicted: a full map refuses
  * new ones, as Redis does by default. A request that was renewing a session during a sign-out cannot bring it back.
@@ -51,11 +49,16 @@ export function hearsayStorage(map: ShardedMapSource, options: AuthStorageOption
     prefix: keyPrefix,
     timeoutMs,
     evicts: false,
-    mayBeSession: (key) => !NO_SESSION.test(key),
-    isSession,
+    classOf: authClass,
   })
   return {
-    get: async (key) => toText(await space.get(authKey(key))),
+    async get(key) {
+      const entry = await space.getEntry(authKey(key))
+      // Better Auth finds the sessions to revoke in their user's list, which may be newer than a restored session.
+      const userId = entry?.label.isRestored === true ? sessionIn(key, entry.value)?.userId : undefined
+      const isOrphan = userId !== undefined && !isListed(await space.get(authKey(SESSION_LIST + userId)), key)
+      return isOrphan ? null : toText(entry?.value)
+    },
     getAndDelete: async (key) => toText(await space.take(authKey(key))),
     async increment(key, ttl) {
       if (!(ttl > 0)) throw badOption(`a rate limit's window must be a number of seconds above 0, but is ${ttl}`)
@@ -65,14 +68,6 @@ export function hearsayStorage(map: ShardedMapSource, options: AuthStorageOption
     delete: async (key) => space.delete(authKey(key)),
     listKeys: async () => (await space.keys('')).map(unescapeKey),
     clear: () => space.clear(''),
-  }
-}
-
-function isSession(key: string, value: unknown): boolean {
-  try {
-    return (JSON.parse(value as string) as { session?: { token?: string } } | null)?.session?.token === key
-  } catch {
-    return false // plugins store any text
   }
 }
 

@@ -7,28 +7,21 @@ import { BoundedMap, checkOptions, copyString, errorMessage, type HearsayError, 
 import {
   type CallOptions,
   CONDITIONS,
+  type EntryClass,
   fitKey,
-  forEachEntry,
-  GENERATION_MARK,
-  KINDS,
-  GRACE_MS,
   HASHED,
-  LONG_ID,
   MAX_TIMEOUT_MS,
   MAX_TTL_MS,
-  METADATA,
-  markOf,
   OPERATIONS,
   type OpenShardedMap,
   type Operation,
-  reuseMarkOf,
-  sessionText,
+  type ScannedEntry,
   type ShardedMapSource,
   SLOW_MS,
   STORE_TIMEOUT,
   StoreMap,
-  USES,
 } from '../../features/sharded-map/index.ts'
+import { classOf, GRACE_MS, generationFor, LONG_ID, METADATA, sessionText } from './stored-form.ts'
 
 /** Options for {@link SessionStore}. */
 export interface SessionStoreOptions {
@@ -61,8 +54,8 @@ interface Stored {
   readonly endsAt: number
   /** The version of the session's entry in the map. Set only if the session was loaded. */
   readonly version?: number | undefined
-  /** How the stored text must still start for a save to succeed. Unknown for a new session. */
-  readonly start?: string | undefined
+  /** The generation that the stored session must still have for a save to succeed. Unknown for a new session. */
+  readonly generation?: number | undefined
   /** The cookie's `expires` at the time when the session was loaded, in milliseconds since the Unix epoch. */
   readonly cookieExpiry?: number | undefined
 }
@@ -77,6 +70,7 @@ interface AnySession extends Partial<SessionData> {
   [METADATA]?: { readonly generation?: string }
 }
 
+const CLASSES: readonly EntryClass[] = ['session', 'emptySession']
 const DAY_MS = 86_400_000
 /**
  * A session's TTL is longer than its lifetime by this fraction, so that most requests need no renewal. The session is
@@ -108,7 +102,8 @@ const RULES = { ttlMs: numbers(1, MAX_TTL_MS), disableTouch: 'boolean', timeoutM
  * A request that only reads its session can get it from any member that has a copy. Such a request never waits for the
  * renewal of the session's TTL. A request that was running during a logout cannot save the session again.
  *
- * A full map first evicts the sessions whose cookie no client has sent back, and then the least recently used ones.
+ * A full map first evicts the empty sessions and those whose cookie no client has sent back, and then the least recently
+ * used ones.
  *
  * @example
  * const { default: session } = await import('express-session')
@@ -150,8 +145,8 @@ export class SessionStore extends Store {
   /** The renewals that wait for the next batch. */
   readonly #batch = new Map<string, Operation>()
   /**
-   * The session id that the current request could not find, if an unreachable member may have that session. Fastify
-   * gives such a request a new session. The store remembers the old id, because a logout would otherwise destroy only
+   * The session id that the current request could not find in a map without a quorum, whose other side may have it.
+   * Fastify gives such a request a new session. The store remembers the old id, because a logout would otherwise destroy only
    * the new session.
    */
   readonly #missed = new AsyncLocalStorage<string>()
@@ -162,7 +157,7 @@ export class SessionStore extends Store {
   constructor(map: ShardedMapSource, options: SessionStoreOptions = {}) {
     super()
     const { ttlMs = DAY_MS, disableTouch = false, timeoutMs } = checkOptions(options, RULES)
-    this.#source = new StoreMap(map, timeoutMs, ({ holder }) => holder.claim('sessions'))
+    this.#source = new StoreMap(map, timeoutMs)
     this.#ttlMs = this.#longestTtlMs = ttlMs
     this.#disableTouch = disableTouch
     this.#limits = { timeoutMs, failsFast: true }
@@ -195,7 +190,7 @@ export class SessionStore extends Store {
     const onLoaded: typeof callback = (error, session) => {
       if (session && !this.#returned.has(keyOf(id))) this.#returned.set(copyString(keyOf(id)), true)
       if (session === null) this.#returned.delete(keyOf(id))
-      if (session === null && this.#map.mayLackKeys) this.#missed.run(id, () => callback?.(error, session))
+      if (session === null && !this.#map.requiresQuorum) this.#missed.run(id, () => callback?.(error, session))
       else callback?.(error, session)
     }
     return this.#run(() => this.#load(keyOf(id), 'client'), callback && onLoaded)
@@ -295,10 +290,7 @@ export class SessionStore extends Store {
   override clear(callback?: SessionCallback): void
   override clear(callback?: SessionCallback): Promise<void> | undefined {
     const { timeoutMs } = this.#limits
-    return this.#run(async () => {
-      await forEachEntry(this.#map.scan({ timeoutMs }), ({ key, use }) => isEvictable(use) && this.#destroy(key))
-      await this.#map.finishClear(KINDS.evictable | KINDS.evictableKeyv, { timeoutMs })
-    }, callback)
+    return this.#run(() => this.#map.clearClasses({ classes: CLASSES, timeoutMs }), callback)
   }
 
   #run<T>(operation: () => Promise<T>, callback: SessionCallback<T> | undefined): Promise<T> | undefined {
@@ -333,14 +325,14 @@ export class SessionStore extends Store {
   async #list(): Promise<ListedSession[]> {
     const sessions: ListedSession[] = []
     let now = this.#map.now()
-    for await (const page of this.#map.scan({ values: true, timeoutMs: this.#limits.timeoutMs })) {
-      for (const { key, value, version, ttlMs, use } of page) {
-        if (!isEvictable(use)) continue
+    for await (const page of this.#map.scan({ classes: CLASSES, values: true, timeoutMs: this.#limits.timeoutMs })) {
+      for (const entry of page) {
+        const { key, value, ttlMs } = entry
         const text = this.#map.service.decode(value) as string
         const leftMs = timeLeft(ttlMs, (this.#renewing.get(key) ?? -Infinity) - now)
-        if (text === GENERATION_MARK || leftMs <= 0) continue
+        if (leftMs <= 0) continue
         const id = (key.startsWith(HASHED) && parse(text)[LONG_ID]) || key
-        sessions.push({ ...this.#toSession(key, text, version, now, leftMs), id })
+        sessions.push({ ...this.#toSession(key, text, entry, now, leftMs), id })
       }
       now = this.#map.now()
     }
@@ -353,18 +345,24 @@ export class SessionStore extends Store {
     const renewedUntil = this.#renewing.get(key) ?? -Infinity
     const entry = await this.#map.peek(key, this.#limits, isForClient)
     const text = entry?.value as string
-    if (entry === undefined || text === GENERATION_MARK) return null
+    if (entry === undefined) return null
     const leftMs = timeLeft(entry.ttlMs, renewedUntil - now)
     if (leftMs <= 0) return !isForClient || (await this.#end(key, entry.version)) ? null : this.#load(key, 'client')
-    const session = this.#toSession(key, text, entry.version, now, leftMs)
+    const session = this.#toSession(key, text, entry, now, leftMs)
     // A session that has been read is evicted last. The first read is also recorded with a write, because the message
     // that reports a read to the other members can be lost.
-    if (entry.isFirstUse) this.#sendRenewal(key, RETURNED)
+    if (entry.isFirstUse && entry.label.class === 'session') this.#sendRenewal(key, RETURNED)
     return session
   }
 
   /** Parses a stored session, and remembers where it came from. */
-  #toSession(key: string, text: string, version: number, now: number, leftMs: number): SessionData {
+  #toSession(
+    key: string,
+    text: string,
+    entry: Pick<ScannedEntry, 'version' | 'label'>,
+    now: number,
+    leftMs: number,
+  ): SessionData {
     const session = parse(text)
     const { cookie } = session
     if (key.startsWith(HASHED)) delete session[LONG_ID]
@@ -375,10 +373,8 @@ export class SessionStore extends Store {
       cookieExpiry = Date.now() + leftMs
       Object.assign(cookie, { expires: new Date(cookieExpiry).toISOString() })
     }
-    const mark = reuseMarkOf(text)
-    const start = text[mark.length] === '{' ? `${mark}{` : undefined
     const endsAt = now + leftMs - 1
-    const stored = { key, text: text.slice(mark.length), start, endsAt, version, cookieExpiry }
+    const stored = { key, text, generation: entry.label.generation, endsAt, version: entry.version, cookieExpiry }
     this.#stored.set(session, stored)
     for (const part of Object.values(session)) if (isObject(part)) this.#storedParts.set(part, stored)
     return session as SessionData
@@ -397,7 +393,7 @@ export class SessionStore extends Store {
     try {
       await this.#map.change(key, { ...unchanged, type: OPERATIONS.renew, argument: 0 }, this.#limits)
       if (this.#map.now() - startedAt > SLOW_MS) await this.#map.sleep(RETRY_MS)
-      return await this.#map.change(key, { ...unchanged, type: OPERATIONS.delete }, this.#limits)
+      return await this.#map.change(key, { ...unchanged, type: OPERATIONS.drop }, this.#limits)
     } catch {
       return true // the key also expires by itself
     }
@@ -412,20 +408,20 @@ export class SessionStore extends Store {
     // The request's cookie names a session that could not be found, and the response will replace that cookie. Destroy
     // the old session, because the request may be a logout through `regenerate()`.
     if (missed !== undefined && missed !== id && hasCookieOf(session, missed)) await this.#destroy(keyOf(missed))
-    const prefix = expected === undefined ? undefined : `${markOf(id, expected)}{`
+    const ifGeneration = generationFor(id, expected)
     const isEnded = expected !== undefined && (expiryOf(session) ?? Infinity) <= Date.now()
     const lifeMs = isEnded ? 0 : this.#lifetimeOf(session)
     const text = sessionText(key, id, session)
     // With `resave` in express-session or `rolling` in Fastify, every request saves its session, even if only `expires`
     // has changed. Such a save is turned into a renewal of the TTL.
-    const mayRenew =
-      lifeMs >= 1 && !this.#disableTouch && this.#stored.get(session)?.text !== '' && text.startsWith(prefix ?? '')
+    const isRegenerated = expected !== undefined && expected !== (session[METADATA]?.generation ?? id)
+    const mayRenew = lifeMs >= 1 && !this.#disableTouch && this.#stored.get(session)?.text !== '' && !isRegenerated
     const isUnmodified = mayRenew && typeof session.isModified === 'function' && !session.isModified()
     const current = isUnmodified ? await this.#load(key) : mayRenew && 'req' in session ? session : null
     const stored = current && this.#storedFor(key, current)
     if (current && stored) {
       const ttlMs = this.#ttlOf(session, lifeMs)
-      const difference = differenceOf(stored.text, text)
+      const difference = differenceOf(stored.text, text, id)
       if (difference === 'none' && !this.#isShortened(stored.endsAt, ttlMs))
         return this.#renew(key, current, lifeMs, ttlMs)
       // If this request has only read the session, other data comes from a concurrent request, whose save has also
@@ -433,23 +429,26 @@ export class SessionStore extends Store {
       const isLoaded = expected !== undefined || isFromCookie(session, id)
       if (difference === 'data' && isLoaded && isUnmodified && isFirstSave) return
     }
-    const isSaved = await (lifeMs < 1 ? this.#destroy(key, prefix) : this.#write(id, session, text, lifeMs, prefix))
+    const isSaved = await (lifeMs < 1
+      ? this.#destroy(key, ifGeneration)
+      : this.#write(id, session, text, lifeMs, ifGeneration))
     if (!isSaved && expected !== undefined)
       throw Object.assign(new Error('the session has expired, or has been destroyed or regenerated'), {
         code: 'ENOENT',
       })
   }
 
-  async #write(id: string, session: AnySession, text: string, lifeMs: number, prefix?: string): Promise<boolean> {
+  async #write(id: string, session: AnySession, text: string, lifeMs: number, expected?: number): Promise<boolean> {
     const key = keyOf(id)
     const now = this.#map.now()
     const isFrameworks = 'req' in session || session.isModified !== undefined
     const stored = isFrameworks ? this.#storedFor(key, session) : this.#originOf(session, key)
     const { endsAt = -Infinity } = stored ?? {}
-    // The request has created this session, and does not know whether the owner has given it a reuse mark.
-    const isGuess = stored?.start === undefined && prefix === undefined && stored?.text.startsWith('{') === true
-    const start = isGuess ? '{' : stored?.start
-    const saving = { key, text: '', start, endsAt }
+    // The request has created this session, and does not know which generation the owner has given it.
+    const generation = generationFor(id, session[METADATA]?.generation)
+    const isGuess = (stored?.generation ?? expected ?? generation) === undefined && Boolean(stored?.text)
+    const known = isGuess ? 0 : stored?.generation
+    const saving = { key, text: '', generation: generation ?? known, endsAt }
     const ttlMs = this.#ttlOf(session, lifeMs)
     // A new session overwrites a tombstone, because the caller may reuse the id of a destroyed session. For a request,
     // that is safe only until the cookie is sent. After that, the tombstone may come from this client's logout.
@@ -460,13 +459,23 @@ export class SessionStore extends Store {
     const isUsed = isMark(session) || ids.some((one) => this.#returned.has(keyOf(one)))
     const argument = this.#map.encode(text)
     const createdAt = this.#createdAt.get(session)
-    const operation = { type: OPERATIONS.save, condition, ttlMs, argument, prefix: prefix ?? start, isUsed, createdAt }
+    const operation = {
+      type: OPERATIONS.set,
+      class: classOf(session),
+      condition,
+      ttlMs,
+      argument,
+      generation,
+      ifGeneration: expected ?? known,
+      isUsed,
+      createdAt,
+    }
     this.#stored.set(session, saving)
     const isSaved = await this.#map.change(key, operation, this.#limits)
     if (!isSaved && isGuess) {
       const found = await this.#load(key).then((loaded) => loaded && this.#stored.get(loaded))
-      if (found?.text !== stored.text || found.start === undefined || this.#stored.get(session) !== saving) return false
-      this.#stored.set(session, { ...stored, start: found.start })
+      if (!found || found.text !== stored?.text || this.#stored.get(session) !== saving) return false
+      this.#stored.set(session, { ...stored, generation: found.generation })
       return this.#write(id, session, text, lifeMs)
     }
     if (isSaved && isFrameworks && this.#stored.get(session) === saving)
@@ -538,8 +547,9 @@ export class SessionStore extends Store {
       .finally(() => this.#renewing.get(key) === endsAt && this.#renewing.delete(key))
   }
 
-  #destroy(key: string, prefix?: string): Promise<boolean> {
-    const operation = { type: OPERATIONS.destroy, condition: CONDITIONS.always, ttlMs: this.#longestTtlMs, prefix }
+  #destroy(key: string, ifGeneration?: number): Promise<boolean> {
+    const ttlMs = this.#map.requiresQuorum ? GRACE_MS : this.#longestTtlMs
+    const operation = { type: OPERATIONS.destroy, condition: CONDITIONS.always, ttlMs, ifGeneration }
     return this.#map.change(key, operation, this.#limits)
   }
 
@@ -585,23 +595,19 @@ function timeLeft(ttlMs: number, renewedMs: number): number {
   return ttlMs > GRACE_MS ? ttlMs - GRACE_MS : renewedMs
 }
 
-function isEvictable(use: number): boolean {
-  return use === USES.unused || use === USES.used
-}
-
 function parse(text: string): AnySession {
-  return JSON.parse(text.startsWith(GENERATION_MARK) ? text.slice(text.indexOf('{')) : text) as AnySession
+  return JSON.parse(text) as AnySession
 }
 
 /**
  * Compares two versions of a session, as they are stored in the map. Returns the first part that differs. The times
  * that the frameworks update for each request do not count as a difference.
  */
-function differenceOf(before: string, after: string): 'generation' | 'data' | 'cookie' | 'none' {
+function differenceOf(before: string, after: string, id: string): 'generation' | 'data' | 'cookie' | 'none' {
   if (before === after) return 'none'
-  if (before.slice(0, before.indexOf('{')) !== after.slice(0, after.indexOf('{'))) return 'generation'
-  const { cookie: oldCookie, [METADATA]: _oldMetadata, ...oldData } = parse(before)
-  const { cookie, [METADATA]: _metadata, ...data } = parse(after)
+  const { cookie: oldCookie, [METADATA]: oldMetadata, ...oldData } = parse(before)
+  const { cookie, [METADATA]: metadata, ...data } = parse(after)
+  if ((oldMetadata?.generation ?? id) !== (metadata?.generation ?? id)) return 'generation'
   if (JSON.stringify(oldData) !== JSON.stringify(data)) return 'data'
   const isSameMaxAge = Math.abs((oldCookie?.originalMaxAge ?? 0) - (cookie?.originalMaxAge ?? 0)) <= DRIFT_MS
   return isSameMaxAge && attributesOf(oldCookie) === attributesOf(cookie) ? 'none' : 'cookie'

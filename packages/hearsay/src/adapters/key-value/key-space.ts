@@ -1,21 +1,18 @@
 import { HearsayError } from 'hearsay-common'
 import {
   type CallOptions,
-  CONDITIONS,
   COUNTS,
+  type EntryClass,
   forEachEntry,
-  headOf,
-  KINDS,
-  kindOf,
-  LONG_KEY_MARK,
+  type Label,
   MAX_TTL_MS,
   OPERATIONS,
   type OpenShardedMap,
   type ShardedMapSource,
-  spaceKey,
-  spaceValue,
+  type ScannedEntry,
   StoreMap,
 } from '../../features/sharded-map/index.ts'
+import { headOf, LONG_KEY_MARK, spaceKey, spaceValue } from './stored-form.ts'
 import { DEFAULT_TIMEOUT_MS, DELETE, writeEntry } from './write-entry.ts'
 
 /** Options for a {@link KeySpace}. */
@@ -26,12 +23,10 @@ export interface KeySpaceOptions {
   readonly timeoutMs: number | undefined
   /** Whether a full map may evict the values. */
   readonly evicts: boolean
-  /** Whether a key may hold a session. Its deletion then leaves a tombstone. */
-  mayBeSession(key: string): boolean
-  /** Whether the value of such a key is a session, which must not replace the tombstone. */
-  isSession(key: string, value: unknown): boolean
-  /** The `KINDS` of its keys. Others with the prefix belong to another user of the map, and are neither listed nor cleared. */
-  readonly kinds?: number | undefined
+  /** Returns the class of an entry. With `evicts`, an `own` entry is cached instead. */
+  classOf(key: string, value: unknown): EntryClass
+  /** Whether an entry with the prefix is its own, and so is listed and cleared. By default, all are. */
+  readonly isOwn?: ((entry: ScannedEntry) => boolean) | undefined
 }
 
 /**
@@ -48,16 +43,24 @@ export class KeySpace {
 
   /** @throws {HearsayError} `ERR_BAD_OPTION` */
   constructor(map: ShardedMapSource, options: KeySpaceOptions) {
-    const { timeoutMs, evicts } = options
-    this.#map = new StoreMap(map, timeoutMs, ({ holder }) => evicts && holder.claim('cache'))
+    const { timeoutMs } = options
+    this.#map = new StoreMap(map, timeoutMs)
     this.#options = options
     this.#limits = { timeoutMs, failsFast: true }
   }
 
   /** Resolves with a key's value or count, or with undefined. */
-  get(key: string): Promise<unknown> {
+  async get(key: string): Promise<unknown> {
+    return (await this.getEntry(key))?.value
+  }
+
+  /** Like {@link get}, with the entry's label. */
+  getEntry(key: string): Promise<{ readonly value: unknown; readonly label: Label } | undefined> {
     const name = this.#nameOf(key)
-    return this.#map.use(async (map) => unwrap(name, (await map.peek(name, this.#limits, this.#options.evicts))?.value))
+    return this.#map.use(async (map) => {
+      const entry = await map.peek(name, this.#limits, this.#options.evicts)
+      return entry && { value: unwrap(name, entry.value), label: entry.label }
+    })
   }
 
   /** @param ttlMs - The key expires only if this is above 0. */
@@ -65,16 +68,16 @@ export class KeySpace {
     const options = this.#options
     const { library, evicts } = options
     const name = this.#nameOf(key)
-    const isSession = options.mayBeSession(key) && options.isSession(key, value)
-    const condition = isSession ? CONDITIONS.notDestroyed : CONDITIONS.always
+    const keptClass = options.classOf(key, value)
+    const entryClass = evicts && keptClass === 'own' ? 'cache' : keptClass
     const wrap = (): unknown => spaceValue(name, options.prefix + key, value)
-    return this.#map.use((map) =>
-      writeEntry(map, { library, name, value: wrap, ttlMs, evicts, condition }, this.#limits),
-    )
+    // The host library passes a failure on to its caller, so only a cache prefers a miss.
+    const write = { library, name, value: wrap, ttlMs, class: entryClass, deletesOnFailure: entryClass === 'cache' }
+    return this.#map.use((map) => writeEntry(map, write, this.#limits))
   }
 
   async delete(key: string): Promise<void> {
-    await this.#map.use((map) => this.#delete(map, this.#nameOf(key), key))
+    await this.#map.use((map) => map.change(this.#nameOf(key), DELETE, this.#limits))
   }
 
   /** Deletes a key, and resolves with its value. Of several concurrent calls, only one gets the value. */
@@ -85,7 +88,7 @@ export class KeySpace {
       const deadline = map.now() + timeoutMs
       do {
         const entry = await map.peek(name, this.#limits, false)
-        if (entry === undefined || (await this.#delete(map, name, key, entry.version)))
+        if (entry === undefined || (await map.change(name, { ...DELETE, condition: entry.version }, this.#limits)))
           return unwrap(name, entry?.value)
       } while (map.now() < deadline)
       throw new HearsayError('ERR_TIMEOUT', `a key of ${map.service.subject} has kept changing for ${timeoutMs} ms`)
@@ -110,32 +113,23 @@ export class KeySpace {
 
   /** Deletes the keys that start with `start`. */
   async clear(start: string): Promise<void> {
-    await this.#forEach(start, (map, name, key) => this.#delete(map, name, key))
-    const { prefix, timeoutMs, kinds = KINDS.all } = this.#options
-    await this.#map.use((map) => map.finishClear(kinds, { prefix: prefix + start, timeoutMs }))
+    await this.#forEach(start, (map, name) => map.change(name, { ...DELETE, class: 'cleared' }, this.#limits))
+    await this.#map.use((map) => map.clearClasses({ classes: [], timeoutMs: this.#options.timeoutMs }))
   }
 
   #nameOf(key: string): string {
     return spaceKey(this.#options.prefix + key)
   }
 
-  #delete(map: OpenShardedMap<unknown>, name: string, key: string | undefined, version?: number): Promise<boolean> {
-    if (key === undefined || !this.#options.mayBeSession(key))
-      return map.change(name, { ...DELETE, condition: version ?? CONDITIONS.always }, this.#limits)
-    // Tombstones are limited in number, so an absent key gets one only if another side of a partition may have the key.
-    const condition = version ?? (map.mayLackKeys ? CONDITIONS.always : CONDITIONS.present)
-    return map.change(name, { type: OPERATIONS.destroy, condition, ttlMs: MAX_TTL_MS }, this.#limits)
-  }
-
   #forEach(
     start: string,
     action: (map: OpenShardedMap<unknown>, name: string, key: string | undefined) => unknown,
   ): Promise<void> {
-    const { prefix, timeoutMs, kinds = KINDS.all } = this.#options
+    const { prefix, timeoutMs, isOwn = () => true } = this.#options
     const wanted = prefix + start
     return this.#map.use((map) =>
       forEachEntry(map.scan({ prefix: headOf(wanted), timeoutMs }), async (entry) => {
-        if ((kindOf(entry) & kinds) === 0) return
+        if (!isOwn(entry)) return
         const stored = entry.key.includes(LONG_KEY_MARK)
           ? (await map.peek(entry.key, this.#limits, false))?.value
           : [entry.key]

@@ -1,34 +1,33 @@
 /** hearsay/keyv: a storage adapter for Keyv 4, 5 and 6, and so for cache-manager and NestJS, without Redis. */
 import { badOption, checkOptions } from 'hearsay-common'
 import {
-  CACHE_TTL_MS,
   type CallOptions,
   fitKey,
-  forEachEntry,
-  KINDS,
+  type EntryClass,
   HASHED,
-  keyvPrefix,
-  keyvValue,
   type OpenShardedMap,
   type ScannedEntry,
   type ShardedMapSource,
   STORE_TIMEOUT,
   StoreMap,
 } from '../../features/sharded-map/index.ts'
-import { DELETE, writeEntry } from '../key-value/write-entry.ts'
+import { DELETE, expires, writeEntry } from '../key-value/write-entry.ts'
+import { KEYV_SEPARATOR, keyvPrefix, keyvValue } from './stored-form.ts'
 
 /** Options for {@link KeyvStore}. */
 export interface KeyvStoreOptions {
   /**
    * Whether the entries are a cache, which the map may drop. A full map then evicts them, first those that nobody has read,
-   * and then the least recently used. A write that fails deletes the key's old value. Default: `false`, so an entry stays
-   * until it expires or is deleted, and a full map refuses writes, as Redis does by default.
+   * and then the least recently used. A write that fails deletes the key's old value. Default: `false`, so a full map
+   * refuses writes, as Redis does by default, and only a failed write with a TTL deletes the old value.
    */
   readonly evict?: boolean | undefined
   /** How long an operation may take, in milliseconds. Default: 30,000. */
   readonly timeoutMs?: number | undefined
 }
 
+/** The keys of a rate limiter without a prefix can look like Keyv's, as the address `::1` does. Their class differs. */
+const CLASSES: readonly EntryClass[] = ['own', 'cache']
 const SHARED = 'several Keyv namespaces share one KeyvStore, which cannot tell their keys apart: give each Keyv its own'
 
 /**
@@ -49,7 +48,7 @@ export class KeyvStore {
   readonly #limits: CallOptions
   readonly #errorListeners: ((error: unknown) => void)[] = []
   #namespace: string | undefined
-  #prefix = '::'
+  #prefix: string = KEYV_SEPARATOR
   /**
    * The number of listeners when the namespace was last set. Each new `Keyv` adds a listener and then sets the
    * namespace, so a higher number shows that a second `Keyv` is using this adapter.
@@ -63,7 +62,7 @@ export class KeyvStore {
   /** @param map - A map, or a promise of it. @throws {HearsayError} `ERR_BAD_OPTION` */
   constructor(map: ShardedMapSource, options: KeyvStoreOptions = {}) {
     const { evict = false, timeoutMs } = checkOptions(options, { evict: 'boolean', timeoutMs: STORE_TIMEOUT })
-    this.#map = new StoreMap(map, timeoutMs, ({ holder }) => evict && holder.claim('cache'))
+    this.#map = new StoreMap(map, timeoutMs)
     this.#evicts = evict
     this.#limits = { timeoutMs, failsFast: true }
   }
@@ -106,7 +105,8 @@ export class KeyvStore {
     const fitted = this.#fit(key)
     try {
       const entry = await this.#map.use((map) => map.peek(this.#prefix + fitted, this.#limits, true))
-      return (entry && unwrap(fitted, entry.value, entry.ttlMs))?.[1] as Value | undefined
+      const isOwn = entry !== undefined && CLASSES.includes(entry.label.class)
+      return isOwn ? (unwrap(fitted, entry.value)[1] as Value) : undefined
     } catch (error) {
       if (!this.#isKeyv6) for (const listener of this.#errorListeners) listener(error)
       throw error
@@ -145,8 +145,15 @@ export class KeyvStore {
 
   #write(map: OpenShardedMap<unknown>, given: string | number, value: unknown, ttlMs: number): Promise<void> {
     const key = String(given)
-    const write = { library: 'Keyv', name: this.#prefix + this.#fit(key), ttlMs, evicts: this.#evicts }
-    return writeEntry(map, { ...write, value: () => keyvValue(key, value) }, this.#limits)
+    const write = {
+      library: 'Keyv',
+      name: this.#prefix + this.#fit(key),
+      value: () => keyvValue(key, value),
+      ttlMs,
+      class: this.#evicts ? 'cache' : 'own',
+      deletesOnFailure: this.#evicts || expires(ttlMs), // Keyv and cache-manager resolve even then
+    } as const
+    return writeEntry(map, write, this.#limits)
   }
 
   async delete(key: string): Promise<boolean> {
@@ -163,23 +170,11 @@ export class KeyvStore {
   /** Deletes the keys of this adapter's namespace. @throws {HearsayError} `ERR_BAD_OPTION` if it has several. */
   clear(): Promise<void> {
     return this.#map.use(async (map) => {
-      const remove = (entry: ScannedEntry): unknown => {
-        try {
-          if (isCount(map.service.decode(entry.value), entry.ttlMs)) return undefined
-        } catch {
-          // An undecodable value is deleted too.
-        }
-        return map.change(entry.key, DELETE, this.#limits)
-      }
       if (this.#isShared) {
         map.warn('ERR_BAD_OPTION', SHARED)
         throw badOption(SHARED)
       }
-      await forEachEntry(this.#scan(map), remove)
-      await map.finishClear(KINDS.keyv | KINDS.evictableKeyv, {
-        prefix: this.#prefix,
-        timeoutMs: this.#limits.timeoutMs,
-      })
+      await map.clearClasses({ prefix: this.#prefix, classes: CLASSES, timeoutMs: this.#limits.timeoutMs })
     })
   }
 
@@ -198,16 +193,15 @@ export class KeyvStore {
     const map = await this.#map.use(async (open) => open)
     const start = this.#prefix.length
     for await (const page of this.#scan(map)) {
-      for (const { key, value, ttlMs } of page) {
-        const entry = unwrap(key.slice(start), map.service.decode(value), ttlMs)
-        if (entry !== undefined && (!this.#isShared || entry[0].startsWith(`${namespace}:`)))
-          yield entry as [string, Awaited<Value>]
+      for (const { key, value } of page) {
+        const entry = unwrap(key.slice(start), map.service.decode(value))
+        if (!this.#isShared || entry[0].startsWith(`${namespace}:`)) yield entry as [string, Awaited<Value>]
       }
     }
   }
 
   #scan(map: OpenShardedMap<unknown>): AsyncIterable<ScannedEntry[]> {
-    return map.scan({ prefix: this.#prefix, values: true, timeoutMs: this.#limits.timeoutMs })
+    return map.scan({ prefix: this.#prefix, classes: CLASSES, values: true, timeoutMs: this.#limits.timeoutMs })
   }
 
   /** @throws {HearsayError} `ERR_BAD_OPTION` if the key could belong to any of several namespaces. */
@@ -219,16 +213,7 @@ export class KeyvStore {
 }
 
 /** Returns Keyv's key and value. If the key had to be hashed, the original is stored with the value. */
-function unwrap(fitted: string, value: unknown, ttlMs: number): [key: string, value: unknown] | undefined {
-  if (isCount(value, ttlMs)) return undefined
+function unwrap(fitted: string, value: unknown): [key: string, value: unknown] {
   if (!fitted.startsWith(HASHED)) return [fitted, value]
   return (typeof value === 'string' ? JSON.parse(value) : value) as [string, unknown]
-}
-
-/**
- * Whether an entry belongs to a rate limiter without a prefix, whose keys can look like Keyv's, as the address `::1` does.
- * Keyv never stores a bare number.
- */
-function isCount(value: unknown, ttlMs: number): boolean {
-  return typeof value === 'number' && ttlMs < CACHE_TTL_MS / 2
 }

@@ -19,12 +19,15 @@ it.each([undefined, 3_600_000])('keeps each entry with the TTL %s, or fails its 
   expect(members[0].warnings).toContain('ERR_STORE_FULL')
 })
 
-it.each([undefined, 3_600_000])('keeps the old value with the TTL %s if a write fails', async (ttlMs) => {
+it.each([
+  [undefined, 'old'],
+  [3_600_000, undefined],
+])('after a failed write with the TTL %s, has the value %s', async (ttlMs, left) => {
   const { net, members } = await start(1)
   const keyv = new Keyv(new KeyvStore(members[0].map), { ttl: ttlMs as number })
   const results = [keyv.set('draft', 'old'), keyv.set('draft', DRAFT.repeat(1100))]
   expect(await net.settle(Promise.all(results))).toEqual([true, false])
-  expect(await net.settle(keyv.get('draft'))).toBe('old')
+  expect(await net.settle(keyv.get('draft'))).toBe(left)
 })
 
 it('lets cache-manager compute the values that a full map refuses', async () => {
@@ -79,12 +82,13 @@ it("lists and clears neither a limiter's counts nor the application's own keys, 
   expect(await net.settle(steps())).toEqual([[['page', 1]], false, 1, 2])
 })
 
-it('shares a map with sessions, unless it is a cache', async () => {
+it.for([false, true])('shares a map with sessions, with evict: %s', async (evict) => {
   const { net, members } = await start(1)
   const [{ map }] = members
   const sessions = new SessionStore(map)
-  const store = new KeyvStore(map)
+  const store = new KeyvStore(map, { evict })
   await net.settle(Promise.all([sessions.set('id', { user: 'asha' }), store.set('k', 'v')]).then(() => store.clear()))
   expect(await net.settle(sessions.get('id'))).toMatchObject({ user: 'asha' })
-  expect(() => new KeyvStore(map, { evict: true })).toThrow('open a second map')
+  await net.settle(store.set('k', 'v').then(() => sessions.clear()))
+  expect(await net.settle(Promise.all([store.get('k'), sessions.length()]))).toEqual(['v', 0])
 })

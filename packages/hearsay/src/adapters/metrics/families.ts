@@ -156,6 +156,12 @@ export const FAMILIES: readonly MetricFamily[] = [
     byRing('keysWithoutBackup'),
   ),
   gauge('ring_bytes', 'Approximate memory of this node’s keys and backups, by ring.', byRing('bytes')),
+  gauge('ring_budget_bytes', 'The memory budget of a sharded map on this node, by ring.', byRing('budgetBytes')),
+  gauge(
+    'ring_budget_used_bytes',
+    'The part of that budget that keys, used sessions and counts take, in all maps that share it, by ring.',
+    byRing('budgetUsedBytes'),
+  ),
   counter(
     'ring_evicted_unused_total',
     'Entries that a full map has evicted before any read, by ring.',

@@ -1,8 +1,15 @@
 /** hearsay/unstorage: a driver for unstorage, and so for Nuxt, Nitro and Auth.js, without Redis. */
 import { Buffer } from 'node:buffer'
 import { badOption, checkOptions, numbers } from 'hearsay-common'
-import { type ShardedMapSource, STORE_TIMEOUT, unstoragePrefix, KINDS } from '../../features/sharded-map/index.ts'
+import {
+  type EntryClass,
+  type ScannedEntry,
+  type ShardedMapSource,
+  STORE_TIMEOUT,
+} from '../../features/sharded-map/index.ts'
 import { KeySpace } from '../key-value/key-space.ts'
+import { KEYV_SEPARATOR } from '../keyv/stored-form.ts'
+import { unstorageClass, unstoragePrefix } from './stored-form.ts'
 
 /** Options for {@link hearsayDriver}. */
 export interface UnstorageDriverOptions {
@@ -38,8 +45,8 @@ export interface UnstorageDriver {
 
 /** The prefix of bytes that unstorage has turned into text, as it does for Redis. */
 const BASE64 = 'base64:'
-/** The key of a session in `@auth/unstorage-adapter`. */
-const AUTH_SESSION = /user:session:[^:]+$/
+/** The classes of the items that are not cached. */
+const KEPT: readonly EntryClass[] = ['own', 'credential', 'guard']
 const RULES = { base: 'string', ttl: numbers(0), evict: 'boolean', timeoutMs: STORE_TIMEOUT } as const
 
 /**
@@ -57,16 +64,16 @@ const RULES = { base: 'string', ttl: numbers(0), evict: 'boolean', timeoutMs: ST
 export function hearsayDriver(map: ShardedMapSource, options: UnstorageDriverOptions = {}): UnstorageDriver {
   const { base = '', ttl: defaultTtl = 0, evict = false, timeoutMs } = checkOptions(options, RULES)
   const prefix = unstoragePrefix(base)
+  // Unstorage reduces Keyv's separator to one colon, so none of its own keys has that.
+  const isItem = ({ key, label }: ScannedEntry): boolean =>
+    !key.includes(KEYV_SEPARATOR) && (KEPT.includes(label.class) || (evict && label.class === 'cache'))
   const space = new KeySpace(map, {
     library: 'unstorage',
     prefix,
     timeoutMs,
     evicts: evict,
-    mayBeSession: (key) => AUTH_SESSION.test(key),
-    isSession: (_key, value) =>
-      typeof value === 'string' ? value.includes('"sessionToken":') : 'sessionToken' in Object(value),
-    // Keyv's keys contain "::", which unstorage reduces to one colon. A map never has both cached values and sessions.
-    kinds: prefix === '' ? KINDS.plain | (evict ? KINDS.evictable : 0) : KINDS.all,
+    classOf: unstorageClass,
+    isOwn: prefix === '' ? isItem : undefined,
   })
   const set: UnstorageDriver['setItemRaw'] = async (key, value, given) => {
     const ttl = given?.ttl ?? defaultTtl

@@ -3,8 +3,8 @@ import { checksumOf, readChecked, withChecksum } from '../../core/record-checksu
 
 /** The first bytes of a backup. The format is described under "Backup files" in docs/internals/wire.md. */
 const MAGIC = encodeUtf8('hearsay backup\n')
-/** The format version of each kind of backup. Releases that know only stores refuse a map's backup as too new. */
-const FORMATS = { store: 1, map: 2 } as const
+/** The format version that each kind of backup is written in. Every version above that of stores is one of maps. */
+const FORMATS = { store: 1, map: 3 } as const
 const FRAME = { header: 1, records: 2, trailer: 3 } as const
 const LENGTH_BYTES = 4
 /**
@@ -22,9 +22,9 @@ export interface BackupRecord {
 export interface BackupKind<Details, R extends BackupRecord> {
   readonly noun: keyof typeof FORMATS
   writeDetails(into: ByteWriter, details: Details): void
-  readDetails(from: ByteReader): Details
+  readDetails(from: ByteReader, format: number): Details
   writeRecord(into: ByteWriter, record: R): void
-  readRecord(from: ByteReader, previousKey: string): R
+  readRecord(from: ByteReader, previousKey: string, format: number): R
   hasValue(record: R): boolean
 }
 
@@ -113,6 +113,7 @@ export class BackupDecoder<Details, R extends BackupRecord> {
   #offset = 0
   #records = 0
   #lastKey = ''
+  #format = 0
 
   /**
    * @param nextChunk - Reads the next chunk. Resolves to undefined at the end of the backup.
@@ -135,15 +136,15 @@ export class BackupDecoder<Details, R extends BackupRecord> {
         const problem = `was written by a newer hearsay (format ${version}, supported format ${FORMATS.map})`
         throw new HearsayError('ERR_UNSUPPORTED', `${this.#label} ${problem}: upgrade hearsay`)
       }
-      if (version !== FORMATS[this.#kind.noun]) {
-        const noun = version === FORMATS.store ? 'store' : 'map'
+      const noun = version === FORMATS.store ? 'store' : 'map'
+      if (noun !== this.#kind.noun)
         throw badOption(`${this.#label} is the backup of a ${noun}, so it cannot be restored into a ${this.#kind.noun}`)
-      }
+      this.#format = version
       return {
         name: from.text('the name'),
         createdAt: from.integer('the time'),
         expectedRecords: from.integer('the number of records'),
-        details: this.#kind.readDetails(from),
+        details: this.#kind.readDetails(from, version),
       }
     })
   }
@@ -163,7 +164,7 @@ export class BackupDecoder<Details, R extends BackupRecord> {
   #readRecords(from: ByteReader): R[] {
     const records: R[] = []
     while (!from.isAtEnd) {
-      const record = this.#kind.readRecord(from, this.#lastKey)
+      const record = this.#kind.readRecord(from, this.#lastKey, this.#format)
       this.#lastKey = record.key
       records.push(record)
     }

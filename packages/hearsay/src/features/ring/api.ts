@@ -328,6 +328,10 @@ export interface RingStats {
   readonly keysWithoutBackup: number
   /** The approximate memory of this node's keys and backups, in bytes. */
   readonly bytes: number
+  /** The map's budget on this node, in bytes. The maps without `maxBytes` share theirs. */
+  readonly budgetBytes: number
+  /** The part of that budget which is in use, in all maps that share it. Cached values and unused sessions do not count. */
+  readonly budgetUsedBytes: number
   /** The number of sessions or cached values that this node has evicted before any client had read them. */
   readonly evictedUnused: number
   /**

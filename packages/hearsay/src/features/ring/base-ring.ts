@@ -203,6 +203,8 @@ export abstract class BaseRing<
       bytes: 0,
       evictedUnused: 0,
       evictedUsed: 0,
+      budgetBytes: 0,
+      budgetUsedBytes: 0,
       losses: 0,
     }
     return { name, owners: placement.candidates.length, weight: self.weight, ...counters, ...none }

@@ -1,5 +1,6 @@
 import { copyString } from 'hearsay-common'
 import type { Holder } from './holder.ts'
+import { isSession } from './protocol/label.ts'
 import { shardOf } from './protocol/shards.ts'
 import { type Batch, OPERATIONS, type Operation } from './wire.ts'
 
@@ -16,8 +17,8 @@ interface Announcement extends Pick<Batch, 'slot' | 'sequence'> {
 }
 
 /** Returns whether a client announces an operation to the holders that the request does not reach at once. */
-export function isAnnounced({ type }: Operation): boolean {
-  return type === OPERATIONS.save || type === OPERATIONS.destroy
+export function isAnnounced({ type, class: entryClass }: Operation): boolean {
+  return type === OPERATIONS.destroy || (type === OPERATIONS.set && isSession(entryClass))
 }
 
 /**

@@ -39,7 +39,7 @@ export interface ShardedMapApi extends QuorumApi {
 export interface ShardedMapOptions<T = unknown> extends Pick<RingOptions, 'weight' | 'tags'> {
   /**
    * Whether only the side of a partition that has a quorum serves the map. With `false`, each side serves, reads can be
-   * old, and conflicting writes are lost when the sides merge. That suits a cache. Give every member the same value.
+   * old, and the keys of a shard that both sides have changed are dropped when they meet. That suits a cache. Give every member the same value.
    * Default: `true`.
    */
   readonly requireQuorum?: boolean | undefined
@@ -60,7 +60,7 @@ export interface ShardedMapOptions<T = unknown> extends Pick<RingOptions, 'weigh
    * The limit is not strict. New sessions and cached values can always use a further fifth, and counts a further
    * quarter. A node may also exceed it after a failover, or when it stores the backups of a burst of writes.
    *
-   * Default: the maps without this option share a fifth of the JavaScript heap's limit, by what they use. One map gets
+   * Default: the maps without this option share a third of the JavaScript heap's limit, by what they use. One map gets
    * at most 512 MiB.
    */
   readonly maxBytes?: number | undefined
@@ -152,7 +152,7 @@ export interface ShardedMap<T = unknown> extends Handle<ShardedMapEvents> {
   /**
    * Deletes all keys, or all with a prefix, page by page. A key that is written meanwhile may remain or not. After an
    * error, some keys may have been deleted.
-   * @throws {HearsayError} `ERR_UNAVAILABLE` if some keys are only on the disks of members that are down.
+   * @throws {HearsayError} `ERR_UNAVAILABLE` if some keys are only on members that are down.
    */
   clear(options?: ShardedMapScanOptions): Promise<void>
   /**
@@ -170,13 +170,14 @@ export interface ShardedMap<T = unknown> extends Handle<ShardedMapEvents> {
   backup(target: string | BackupWriter, options?: BackupOptions): Promise<BackupResult>
   /**
    * Verifies a backup, and then adds the keys that the map has lost. Keys expire at their original time. A key that was
-   * changed or deleted since the backup stays so, unless `mode` is `'overwrite'`. A session stays so in both modes. The
+   * changed or deleted since the backup stays so, unless `mode` is `'overwrite'`. A recorded logout always wins. The
    * writing is not atomic: run an interrupted restore again.
    *
    * @param source - The path of a file, or a function that returns the chunks. It is read twice.
    * @throws {HearsayError} Before anything changes: `ERR_CORRUPT`; `ERR_BAD_OPTION` for the backup of a store, another
    *   map or another codec; `ERR_NO_SUCH_KEY`; `ERR_NO_SUCH_FILE`; `ERR_UNSUPPORTED`. Later: `ERR_STORE_FULL` once the
-   *   keys that fit are written; `ERR_REFUSED` for keys that need `force`; `ERR_UNAVAILABLE`; `ERR_FILE`; `ERR_TIMEOUT`;
+   *   keys that fit are written; `ERR_REFUSED` if some keys need `force`, or if it has left keys out and
+   *   restored none; `ERR_UNAVAILABLE`; `ERR_FILE`; `ERR_TIMEOUT`;
    *   `ERR_ABORTED`; `ERR_CLOSED`.
    * @example
    * const node = await createNode({ plugins: [shardedMap()] })
@@ -198,14 +199,15 @@ export interface ShardedMapScanOptions extends RequestOptions {
 export interface ShardedMapRestoreOptions extends Omit<RestoreOptions, 'fromStore' | 'mode'> {
   /**
    * `'merge'` (the default) only adds the keys that the map has lost. `'overwrite'` also undoes the changes and deletions
-   * since the backup, except those of sessions.
+   * since the backup, except those of sessions and one-time codes.
    */
   readonly mode?: 'merge' | 'overwrite' | undefined
   /** The name of the map that was backed up. Default: the name of this map. */
   readonly fromMap?: string | undefined
   /**
-   * Also adds the keys of which the map can no longer determine whether it has lost or removed them. That may undo deletions and
-   * logouts. Without it, `restore()` writes the other keys, and rejects with `ERR_REFUSED`. Default: false.
+   * Also fills the lost shards that have removed keys since the loss. Without it, `restore()` writes the other keys, and
+   * rejects with `ERR_REFUSED`. With `'overwrite'`, it also adds the sessions that `clear()` has ended or that were evicted.
+   * Both may undo deletions, and logouts that the map has not recorded. Default: false.
    */
   readonly force?: boolean | undefined
 }
@@ -218,6 +220,22 @@ export interface ShardedMapRestoreResult extends Pick<RestoreResult, 'restored' 
   readonly skipped: number
   /** How many of the skipped keys were changed, deleted or evicted since the backup. */
   readonly superseded: number
+  /** The keys of the backup that the map does not have afterward, by the reason. All but `expired` are `superseded`. */
+  readonly leftOut: {
+    readonly expired: number
+    /** The map has another value. */
+    readonly changed: number
+    /** The map has deleted or evicted the key. */
+    readonly removed: number
+    /** A logout has ended the session, or a one-time code was used. */
+    readonly loggedOut: number
+    /** `clear()` has ended the session. */
+    readonly cleared: number
+    /** The map cannot tell whether it has removed the key. A restore rejects instead, so only an import has these. */
+    readonly uncertain: number
+  }
+  /** Describes `leftOut` for people, with the options that would add those keys. Empty if nothing was left out. */
+  readonly explanation: string
 }
 
 /** Options for `set()` on a sharded map. */
@@ -242,7 +260,8 @@ export interface ShardedMapEvents extends HandleEvents {
   /**
    * Emitted when some keys have become empty, because all members that had copies of them are gone. With
    * `requireQuorum: false`, they count as gone after 30 seconds of silence, so they may just be on the other side of a
-   * partition. The keys then return when the partition heals.
+   * partition. The keys then return when the partition heals. Such a map also emits this when it has emptied the shards
+   * that both sides had changed.
    */
   loss: [loss: { readonly members: readonly string[] }]
 }

@@ -1,72 +1,66 @@
-import type { ByteReader, ByteWriter } from 'hearsay-common'
 import type { BackupKind } from '../backup/index.ts'
-import { MAX_COPIED_BYTES, readKey, USES } from './protocol/shard-copy.ts'
+import { readOlderRecord } from './older-formats/backup-record.ts'
+import { readFlag, writeFlag } from './protocol/change.ts'
+import { MAX_COPIED_BYTES, MAX_USES, readKey } from './protocol/entry.ts'
+import { isTombstone, type Label, readLabel, writeLabel } from './protocol/label.ts'
 
-/**
- * What a record's `value` is. A backup has `encoded` values and `logout`s. An import does not know the map's codec, so it
- * has UTF-8 `text`, `json` or `bytes`, which the key's owner encodes. It can also report that a key was `deleted`. A
- * restore starts with a `receipt`, which is in no file.
- */
-export const FORMS = { encoded: 0, text: 1, json: 2, bytes: 3, logout: 4, deleted: 5, receipt: 6 } as const
+/** The first format of a backup whose records have labels. */
+export const LABELED_FORMAT = 3
 
 /** One key in the backup of a sharded map, or in an import. */
 export interface MapRecord {
   readonly key: string
-  /** One of {@link FORMS}. */
-  readonly form: number
+  readonly label: Label
+  /** See `Entry.uses`. */
+  readonly uses: number
+  /** Empty for a tombstone. */
   readonly value: Uint8Array
-  /** The eviction class, which is one of `USES`. */
-  readonly use: number
   /** In milliseconds since the Unix epoch, or `Infinity`. */
   readonly expiresAt: number
   /** The entry's version, and the `origin` of its shard. Both are 0 in an import. */
   readonly version: number
   readonly origin: number
-  /** What the same import has written to this key before. The record changes only that value. */
-  readonly previous?: { readonly digest: number; readonly expiresAt: number } | undefined
 }
 
-/** An import has this prefix and a number that identifies its source, in place of the name of a codec. */
-export const IMPORT_MARK = 'import '
+/** What a map's backup says about all of its records. */
+export interface MapBackupDetails {
+  /** The name of the codec of the values. An import has `structured`, and the owners convert its values. */
+  readonly codec: string
+  /** An `older` backup has an earlier format than {@link LABELED_FORMAT}. */
+  readonly kind: 'backup' | 'import' | 'older'
+}
 
-/**
- * A map's backup has the name of its codec, and then the version of each `clear()` that it has seen, after a space. An import
- * has an empty text, or {@link IMPORT_MARK}. The records are in any order.
- */
-export const MAP_BACKUP: BackupKind<string, MapRecord> = {
+/** The backup of a sharded map. Its records are in any order. */
+export const MAP_BACKUP: BackupKind<MapBackupDetails, MapRecord> = {
   noun: 'map',
-  writeDetails: (into, codec) => into.text(codec),
-  readDetails: (from) => from.text('a codec'),
-  writeRecord(into, { key, form, value, use, expiresAt, version, origin, previous }) {
+  writeDetails(into, { codec, kind }) {
+    into.text(codec)
+    writeFlag(into, kind === 'import')
+  },
+  readDetails(from, format) {
+    const codec = from.text('a codec')
+    if (format < LABELED_FORMAT) return { codec: codec.split(' ', 1)[0] as string, kind: 'older' }
+    return { codec, kind: readFlag(from) ? 'import' : 'backup' }
+  },
+  writeRecord(into, { key, label, uses, value, expiresAt, version, origin }) {
     into.text(key)
-    into.integer(form)
-    into.integer(use)
-    writeTime(into, expiresAt)
+    writeLabel(into, label)
+    into.integer(uses)
+    into.integer(expiresAt === Infinity ? 0 : Math.max(1, Math.ceil(expiresAt)))
     into.integer(version)
     into.integer(origin)
-    into.integer(previous?.digest ?? 0)
-    if (previous !== undefined) writeTime(into, previous.expiresAt)
     into.bytes(value)
   },
-  readRecord(from) {
+  readRecord(from, _previousKey, format) {
+    if (format < LABELED_FORMAT) return readOlderRecord(from)
     const key = readKey(from)
-    const form = from.integer('a form', 0, FORMS.receipt)
-    const use = from.integer('a use', 0, USES.count)
-    const expiresAt = readTime(from)
+    const label = readLabel(from)
+    const uses = from.integer('the number of uses', 0, MAX_USES)
+    const expiresAt = from.integer('a time') || Infinity
     const version = from.integer('a version')
     const origin = from.integer('an origin')
-    const digest = from.integer('a digest')
-    const previous = digest === 0 ? undefined : { digest, expiresAt: readTime(from) }
     const value = from.raw('a value', from.integer('the length of a value', 0, MAX_COPIED_BYTES))
-    return { key, form, value, use, expiresAt, version, origin, previous }
+    return { key, label, uses, value, expiresAt, version, origin }
   },
-  hasValue: ({ form }) => form < FORMS.logout,
-}
-
-function writeTime(into: ByteWriter, time: number): void {
-  into.integer(time === Infinity ? 0 : Math.max(1, Math.ceil(time)))
-}
-
-function readTime(from: ByteReader): number {
-  return from.integer('a time') || Infinity
+  hasValue: ({ label }) => !isTombstone(label.class),
 }

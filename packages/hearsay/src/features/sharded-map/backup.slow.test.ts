@@ -15,7 +15,6 @@ import { store } from '../../plugins.ts'
 import { virtualNetwork } from '../../testing/index.ts'
 import { type OpenShardedMap, type ShardedMapRestoreOptions, shardedMap } from './index.ts'
 import { backUpMap } from './inspect.ts'
-import { USES } from './protocol/shard-copy.ts'
 
 const HOUR_MS = 3_600_000
 const SESSION = { cookie: { originalMaxAge: 24 * HOUR_MS }, user: 'asha' }
@@ -397,11 +396,11 @@ describe('the backup of a sharded map', () => {
     await source.net.advance(1000)
     await restore(target, await backUp(source))
     const pages = await target.net.settle(Array.fromAsync((target.members[0].map as OpenShardedMap<unknown>).scan({})))
-    expect(Object.fromEntries(pages.flat().map(({ key, use }) => [key, use]))).toEqual({
-      guest: USES.unused,
-      user: USES.used,
-      'login|ip': USES.count,
-      '::k': USES.kept,
+    expect(Object.fromEntries(pages.flat().map(({ key, label, uses }) => [key, `${label.class} ${uses}`]))).toEqual({
+      guest: 'session 0',
+      user: 'session 1',
+      'login|ip': 'count 1',
+      '::k': 'own 0',
     })
     expect(await target.net.settle(sessionsOf(target).get('user'))).toMatchObject({ user: 'asha' })
     expect(await target.net.settle(adapters(target).limits.increment('ip'))).toMatchObject({ totalHits: 2 })

@@ -9,7 +9,8 @@ import type { Holder } from './holder.ts'
 import type { MapService } from './map-service.ts'
 import type { Reply } from './protocol/requests.ts'
 import { type Pieces, Rope } from './protocol/rope.ts'
-import { MAX_COPIED_BYTES, RESULT_MS } from './protocol/shard-copy.ts'
+import { RESULT_MS } from './protocol/change.ts'
+import { MAX_COPIED_BYTES } from './protocol/entry.ts'
 import { shardOf } from './protocol/shards.ts'
 import {
   type Batch,

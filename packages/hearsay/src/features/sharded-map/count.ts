@@ -1,5 +1,6 @@
 import { ByteReader, type ByteWriter } from 'hearsay-common'
 import { writerFor } from '../ring/index.ts'
+import { MAX_USES } from './protocol/entry.ts'
 import { COUNTS, MAX_TTL_MS, type Operation, readTtl, roundTtl, writeTtl } from './wire.ts'
 
 /** A process's local table may hold one count for every this many bytes of `maxBytes`. */
@@ -7,14 +8,6 @@ const BYTES_PER_COUNT = 4096
 const MIN_COUNTS = 1024
 /** When a full table chooses counts to evict, bans and all counts above this value have the same priority. */
 const MAX_RANK = 65_536
-
-/** Ends a limiter's prefix in the key of a count. */
-export const SEPARATOR = '|'
-
-/** Returns the limiter's prefix from the key of a count, including the separator. */
-export function prefixOf(key: string): string {
-  return key.slice(0, key.lastIndexOf(SEPARATOR) + 1)
-}
 
 /** A client's requests in its current window. */
 export interface Count {
@@ -62,6 +55,11 @@ export function applyCount(
   // A window starts with its first request. If that request is reported late, the window's end moves earlier.
   const startsEarlier = !isBlocked && expiresAt <= now + ttlMs
   return { value, expiresAt: startsEarlier ? Math.min(expiresAt, now + leftMs) : expiresAt, isBlocked }
+}
+
+/** Returns the `Entry.uses` of a count, by which a full map evicts the lowest counts first, and bans last. */
+export function usesOf({ value, isBlocked }: Omit<Count, 'expiresAt'>): number {
+  return isBlocked ? MAX_USES : Math.min(Math.max(0, Math.floor(value)), MAX_USES - 1)
 }
 
 /** Converts a count to a {@link Sum}, which has the time that is left in the window at `now`. */

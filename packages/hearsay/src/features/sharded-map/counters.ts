@@ -1,11 +1,10 @@
-import { ByteReader, copyString, errorMessage, type HearsayError } from 'hearsay-common'
+import { copyString, errorMessage, type HearsayError } from 'hearsay-common'
 import { type CallOptions, MAX_TIMEOUT_MS, type MapClient } from './client.ts'
 import { applyCount, type Count, RecentCounts, readTotal, type Sum, sumOf, type Total } from './count.ts'
 import type { Holder } from './holder.ts'
 import type { MapService } from './map-service.ts'
-import { join } from './protocol/rope.ts'
 import { shardOf } from './protocol/shards.ts'
-import { COUNTS, isLazy, OPERATIONS, type Operation, plain, readTtl } from './wire.ts'
+import { COUNTS, isLazy, OPERATIONS, type Operation, plain, readResponse } from './wire.ts'
 
 /** How often a process sends the requests that it has counted locally to the owners of their keys, in milliseconds. */
 const SYNC_MS = 250
@@ -145,9 +144,8 @@ export class Counters {
     const known = this.#table.get(key, at)
     const isFresh = known !== undefined && at - known.at < this.#client.silentMs(shardOf(key)) + BACKUP_LAG_MS
     try {
-      const reader = new ByteReader(join(await this.#client.read(key, plain(OPERATIONS.peek), ASK_BACKUP)).subarray(1))
-      if (!reader.isAtEnd) reader.integer('a version')
-      const count = reader.isAtEnd ? undefined : this.#service.decodeCount(at + readTtl(reader), reader.rest())
+      const entry = readResponse(await this.#client.read(key, plain(OPERATIONS.peek), ASK_BACKUP))
+      const count = entry && this.#service.decodeCount(at + entry.ttlMs, entry.value)
       if (!isFresh || count?.isBlocked === true || (count?.value ?? -Infinity) > known.value) this.#set(key, count)
       return true
     } catch {

@@ -57,15 +57,6 @@ export class MapFindings {
     )
   }
 
-  /**
-   * Checks that a deletion of all keys has reached every copy. Call it after that deletion.
-   * @throws {HearsayError} `ERR_UNAVAILABLE` if a missing member may bring some back.
-   */
-  assertComplete(): void {
-    if (this.#replication.awaited.length === 0) return
-    throw new HearsayError('ERR_UNAVAILABLE', `${this.#describeAwaited()}, so those remain: ${this.#advice}`)
-  }
-
   /** Reports a consequence of the map being full, as a finding and as a warning. */
   onFull(problem: string, advice: string = FULL_ADVICE): void {
     const { settings, host, warn } = this.#context
@@ -115,12 +106,18 @@ export class MapFindings {
       const { code, message, advice } = this.#full
       findings.push({ code, message, advice })
     }
-    const { account, owner, local, isSettled } = this.#replication
-    const pools = ['kept', 'counts', owner.isCache() ? 'spare' : 'sessions'] as const
+    const { account, local, isSettled, isNearlyFull } = this.#replication
+    const pools = ['kept', 'counts', 'sessions', 'spare'] as const
     if (this.#full === undefined && isSettled && pools.some((pool) => account.exceeds(pool, 0, OVERFULL_MULTIPLE))) {
       const message = `${settings.subject} does not fit: it uses ${local.bytes} bytes on this node, which is more than its limit`
       findings.push({ code: 'ERR_STORE_FULL', message, advice: FULL_ADVICE })
     }
+    if (isNearlyFull && !findings.some(({ code }) => code === 'ERR_STORE_FULL'))
+      findings.push({
+        code: 'ERR_NEARLY_FULL',
+        message: `${settings.subject} ${this.#describeUse()}`,
+        advice: FULL_ADVICE,
+      })
     const { isActive, isHung } = this.#replication.failover
     if (isActive || isHung) {
       const message = `${settings.subject} stores no keys on this node, because its disk ${isHung ? 'hangs' : 'is failing'}`
@@ -136,6 +133,10 @@ export class MapFindings {
   onGaveUp(members: readonly string[]): void {
     const problem = `it starts without ${listNames(members)}, whose disks may have newer values: start them if they do`
     this.#context.warn('ERR_UNAVAILABLE', problem)
+  }
+
+  onNearlyFull(): void {
+    this.#context.warn('ERR_NEARLY_FULL', `it ${this.#describeUse()}: ${FULL_ADVICE}`)
   }
 
   /** Reports the eviction of a session in use, which logs a user out. */
@@ -158,6 +159,11 @@ export class MapFindings {
 
   get #advice(): string {
     return AWAITED_ADVICE[this.#context.settings.requireQuorum ? 'quorum' : 'none']
+  }
+
+  #describeUse(): string {
+    const { usedBytes, maxBytes } = this.#replication.account
+    return `is nearly full: ${Math.floor((100 * usedBytes) / maxBytes)}% of its budget of ${Math.floor(maxBytes)} bytes is in use`
   }
 
   #listAwaited(): string {

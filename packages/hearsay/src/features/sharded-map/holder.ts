@@ -1,22 +1,22 @@
-import { badOption, errorMessage, listNames } from 'hearsay-common'
+import { errorMessage, listNames } from 'hearsay-common'
 import { fileError, type ReadyCheck, type WaitOptions } from 'hearsay-common/io'
 import { OUTAGE_MS } from '../../core/outage.ts'
 import type { ViewRegister } from '../../core/ports.ts'
 import type { UnconfirmedState } from '../../node/leave.ts'
 import type { SilentMember } from '../../node/liveness.ts'
 import { graceOf } from '../../node/startup/protocol/env.ts'
+import type { Codec } from '../../plugin-api/codec.ts'
 import type { Context } from '../../plugin-api/context.ts'
 import type { Finding } from '../../transport/ports.ts'
 import { type BaseContext, BaseRing, type RingStats } from '../ring/index.ts'
 import type { ShardedMapEvents } from './api.ts'
+import { readOlderShard } from './older-formats/stored-shard.ts'
 import { type DiskState, MapFindings } from './findings.ts'
 import type { MapDirectory } from './map-directory.ts'
 import type { ReplicationEvent } from './protocol/protocol.ts'
 import type { ReplicatedShards } from './protocol/replicated-shards.ts'
 import type { Replication } from './protocol/replication.ts'
 import type { ReplicationLayer } from './protocol/replication-layer.ts'
-import { type Dot, Entry } from './protocol/shard-copy.ts'
-import { TombstonePolicy } from './tombstone-policy.ts'
 
 /** The most keys that a leaving member lists when it reports the keys that it could not hand over. */
 const MAX_REPORTED_KEYS = 10_000
@@ -24,7 +24,7 @@ const MAX_REPORTED_KEYS = 10_000
  * The fraction of the heap that all maps without `maxBytes` share. The rest is left for the application, and for the
  * keys that this node takes over when a member fails.
  */
-const HEAP_SHARE = 1 / 5
+const HEAP_SHARE = 1 / 3
 
 /** The settings and the services that a {@link Holder} needs from its plugin. */
 export interface HolderOptions {
@@ -39,11 +39,7 @@ export interface HolderOptions {
   readonly maxBytes: number | undefined
   /** Set if this node stores the map on disk. `directory` may be used only after `admission` has resolved. */
   readonly storage: { readonly directory: MapDirectory; readonly admission: Promise<void> } | undefined
-  /**
-   * Combines two values that were written on different sides of a partition. If it returns undefined, the later write
-   * wins.
-   */
-  merge(ours: Uint8Array, theirs: Uint8Array): Uint8Array | undefined
+  readonly codec: Codec<unknown>
   onStop(): void
 }
 
@@ -54,12 +50,6 @@ export class Holder extends BaseRing<ShardedMapEvents> {
   readonly shards: ReplicatedShards
   readonly options: HolderOptions
   readonly problems: MapFindings
-  readonly tombstones: TombstonePolicy
-  /**
-   * What the map is used for. If this node has no session store or Keyv store on the map, it infers the purpose from
-   * the writes that other members send.
-   */
-  purpose: 'sessions' | 'cache' | undefined
   /** Called before a map's only member gives up its keys. Returns a promise if pending work must finish first. */
   beforeHandOver: ((limits: WaitOptions) => Promise<void> | undefined) | undefined
   /** Called while this node has no quorum, and knows that. */
@@ -73,6 +63,8 @@ export class Holder extends BaseRing<ShardedMapEvents> {
   readonly #opening: Promise<void> | undefined
   #disk: DiskState = 'none'
   #losses = 0
+  /** The number of the last view in which this node has reported that it has emptied shards. */
+  #divergedIn = 0
   /** The members of a loss that this node reports when its next view has settled, unless that view reports one. */
   #unreportedLoss: readonly string[] | undefined
   /** Whether this node has read its disk, and whether it has reported that to the ring. */
@@ -95,7 +87,6 @@ export class Holder extends BaseRing<ShardedMapEvents> {
       backups,
       maxBytes,
       budgetBytes: () => HEAP_SHARE * host.maxHeapBytes,
-      isCache: () => this.purpose === 'cache',
       register,
       graceMs: graceOf(plugin.settings.swim),
       silentMs: (instance) => plugin.membership.liveness.silentMs(instance),
@@ -105,13 +96,9 @@ export class Holder extends BaseRing<ShardedMapEvents> {
       wallClock: () => host.wallClock(),
       elapsed: () => host.elapsed(),
       hasQuorum,
-      resolve: (...conflict) => this.#resolve(...conflict),
+      readOlder: (snapshot, log) => readOlderShard(snapshot, log, options.codec),
     })
     this.problems = new MapFindings(context, this.#replication, options)
-    this.tombstones = new TombstonePolicy(context, this.#replication, {
-      isStopped: () => this.isStopped,
-      checkExit: (...member) => this.#checkExit(...member),
-    })
     if (storage === undefined) this.#onOpened()
     this.#opening = storage && this.#open(storage)
     this.#opening?.catch(() => {}) // it is a finding, and `ready()` rejects
@@ -132,28 +119,19 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     return this.#disk === 'opening' || this.#disk === 'full'
   }
 
-  /**
-   * Records that a store keeps evictable entries in the map. Sessions and cached values look alike, so a cache would
-   * displace sessions, and the session store would list and clear cached values.
-   * @throws {HearsayError} `ERR_BAD_OPTION`
-   */
-  claim(purpose: 'sessions' | 'cache'): void {
-    if ((this.purpose ??= purpose) === purpose) return
-    const problem = `${this.context.settings.subject} cannot hold both sessions and a store with "evict: true"`
-    throw badOption(`${problem}: open a second map for one of them`)
-  }
-
   onEvent(event: ReplicationEvent): void {
     const { host, run } = this.context
     if (event.type === 'awaiting') this.#onAwaiting()
     if (event.type === 'send-due') host.afterCallback(() => run(() => this.#replication.flush()))
-    else if (event.type === 'failed') this.tombstones.onFailed(event.name, event.instance)
+    else if (event.type === 'diverged') this.#onDiverged(event.member)
     else if (event.type === 'loss') this.#onLoss(event.members)
     else if (event.type === 'gave-up') this.problems.onGaveUp(event.members)
     else if (event.type === 'rejected') this.plugin.countDrop('ERR_OUT_OF_RANGE')
     else if (event.type === 'overfull') this.#onOverfull()
     else if (event.type === 'failover') host.afterCallback(() => this.#onFailover())
-    else if (event.type === 'evicted') this.#onEvicted()
+    else if (event.type === 'evicted-session') this.problems.onSessionEvicted()
+    else if (event.type === 'evicted-count') this.problems.onFull('is full, and forgets the lowest counts')
+    else if (event.type === 'nearly-full') this.problems.onNearlyFull()
     else if (event.type === 'foreign') this.#onForeign()
     else this.#scheduleProgress()
   }
@@ -225,7 +203,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
   }
 
   override stats(): RingStats {
-    const { local, eviction } = this.shards
+    const { local, eviction, account } = this.shards
     const { backups } = this.options
     let keys = 0
     let keysWithoutBackup = 0
@@ -236,7 +214,17 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     }
     const backupKeys = local.keys - keys
     const memory = { bytes: local.bytes, evictedUnused: eviction.counts.unused, evictedUsed: eviction.counts.used }
-    return { ...super.stats(), backups, keys, backupKeys, keysWithoutBackup, ...memory, losses: this.#losses }
+    const budget = { budgetBytes: Math.floor(account.maxBytes), budgetUsedBytes: account.usedBytes }
+    return {
+      ...super.stats(),
+      backups,
+      keys,
+      backupKeys,
+      keysWithoutBackup,
+      ...memory,
+      ...budget,
+      losses: this.#losses,
+    }
   }
 
   protected override get hasKeys(): boolean {
@@ -344,9 +332,18 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     this.updateWeight()
   }
 
-  /** In a cache, the eviction of an entry in use is normal. */
-  #onEvicted(): void {
-    if (this.purpose === 'sessions') this.problems.onSessionEvicted()
+  #onDiverged(member: string): void {
+    const { counters, warn } = this.context
+    const { number } = this.#replication.change
+    counters.conflicts++
+    if (this.#divergedIn === number) return
+    this.#divergedIn = number
+    this.#losses++
+    warn(
+      'ERR_HANDOFF_CONFLICT',
+      `some keys are now empty, because their shards had other writes on ${member} meanwhile`,
+    )
+    this.dispatch('loss', { members: [member] })
   }
 
   /**
@@ -411,21 +408,6 @@ export class Holder extends BaseRing<ShardedMapEvents> {
       if (!this.isStopped) this.updateWeight()
       this.#onOpened()
     }
-  }
-
-  #resolve(dot: Dot, ours: Entry, theirs: Entry): Entry {
-    const { counters, warn } = this.context
-    const later = ours.version - theirs.version || ours.writer - theirs.writer
-    const winner = later > 0 ? ours : theirs
-    if (ours.isFinal !== theirs.isFinal) return ours.isFinal ? ours : theirs
-    // Equal values are not a conflict, because a write that was retried after a crash can be in both copies.
-    if (later === 0 || String(ours.value) === String(theirs.value)) return winner
-    counters.conflicts++
-    const merged = ours.value && theirs.value && this.options.merge(ours.value, theirs.value)
-    if (merged !== undefined)
-      return new Entry(dot, merged, Math.max(ours.expiresAt, theirs.expiresAt), winner.use, winner.usedAt)
-    warn('ERR_HANDOFF_CONFLICT', 'a key was changed on both sides of a partition: the later change wins')
-    return winner
   }
 }
 

@@ -16,7 +16,7 @@ import { Connections, type Serve } from './connections.ts'
 import { convert } from './convert.ts'
 import { Holder } from './holder.ts'
 import { MapDirectory } from './map-directory.ts'
-import { MapService, mergeSessions } from './map-service.ts'
+import { MapService } from './map-service.ts'
 import { REPLICATION_EVENTS, REPLICATION_PROTOCOL } from './protocol/protocol.ts'
 import { ReplicationLayer } from './protocol/replication-layer.ts'
 import type { Reply } from './protocol/requests.ts'
@@ -31,14 +31,14 @@ import { type Batch, CODEC_METHOD, KEY_METHOD, NOTHING, RETRY, readBatch, SCAN_M
 
 export type * from './api.ts'
 export { type CallOptions, MAX_TIMEOUT_MS, SLOW_MS } from './client.ts'
-export type { Sum } from './count.ts'
-export { USES } from './protocol/shard-copy.ts'
+export { MAP_BACKUP, type MapRecord } from './backup-records.ts'
+export { type Sum, usesOf } from './count.ts'
+export { MAX_COPIED_BYTES } from './protocol/entry.ts'
+export { type EntryClass, type ImportMark, isSession, type Label, labelOf } from './protocol/label.ts'
 export type { ScannedEntry } from './scan.ts'
 export type { OpenShardedMap } from './sharded-map.ts'
-export * from './stored-forms.ts'
 export * from './stores.ts'
-export { KINDS, kindOf } from './clears.ts'
-export { CONDITIONS, COUNTS, GENERATION_MARK, MAX_TTL_MS, OPERATIONS, type Operation, reuseMarkOf } from './wire.ts'
+export { CONDITIONS, COUNTS, MAX_TTL_MS, OPERATIONS, type Operation } from './wire.ts'
 
 const { weight, tags, requireQuorum, codec, signal } = RING_RULES
 const RULES: Rules<ShardedMapOptions> = {
@@ -115,7 +115,7 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
       calls.handle(SCAN_METHOD, (payload, { from }) => {
         const reader = new ByteReader(payload)
         const map = maps.get(reader.text('a map name'))
-        return map === undefined ? NOTHING : serveScan(map.holder, map.service, readScan(reader), from)
+        return map === undefined ? NOTHING : serveScan(map.holder, readScan(reader), from)
       })
       calls.handle(CODEC_METHOD, (payload) => {
         const reader = new ByteReader(payload)
@@ -151,7 +151,7 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
         const directory =
           dataDir === undefined || settings.weight === 0
             ? undefined
-            : new MapDirectory(context, monitor, dataDir, name, settings.subject, () => data.group())
+            : new MapDirectory(context, monitor, data, dataDir, name, settings.subject)
         const holder = rings.open(
           MAP_PREFIX + name,
           settings,
@@ -167,7 +167,7 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
                 directory,
                 admission: voting.openDirectory().then(async () => void (await closing)),
               },
-              merge: (ours, theirs) => mergeSessions(format, ours, theirs),
+              codec: format,
               onStop() {
                 if (directory !== undefined) closing = Promise.all([closing, directory.close()])
                 maps.delete(name)

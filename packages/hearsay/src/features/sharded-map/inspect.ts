@@ -9,7 +9,7 @@ import type { RpcApi } from '../rpc/index.ts'
 import type { ShardedMapRestoreOptions, ShardedMapRestoreResult, ShardedMapSetOptions } from './api.ts'
 import { type MapAccess, restoreMapBackup, writeMapBackup } from './map-backup.ts'
 import { tooLarge } from './memory.ts'
-import { MAX_COPIED_BYTES } from './protocol/shard-copy.ts'
+import { MAX_COPIED_BYTES } from './protocol/entry.ts'
 import { shardOf } from './protocol/shards.ts'
 import { View } from './protocol/view.ts'
 import {
@@ -34,7 +34,7 @@ import {
   operationOf,
   plain,
   readOutcomes,
-  readTtl,
+  readResponse,
   SCANS,
   STATUSES,
 } from './wire.ts'
@@ -93,9 +93,9 @@ export async function readMapKey(
   key: string,
 ): Promise<MapValue | undefined> {
   const owner = new KeyOwner(node, ring, key)
-  const entry = new ByteReader(await owner.run(plain(OPERATIONS.get)))
-  if (entry.isAtEnd) return undefined
-  const stored = { version: entry.integer('a version'), ttlMs: readTtl(entry), value: entry.rest() }
+  const entry = readResponse(await owner.run(plain(OPERATIONS.get)))
+  if (entry === undefined) return undefined
+  const stored = { version: entry.version, ttlMs: entry.ttlMs, value: entry.value }
   const reader = new ByteReader(await owner.convert(CONVERSIONS.toJson, stored.value))
   const codec = CODECS[reader.integer('a codec', 0, CODECS.length - 1)] as MapValue['codec']
   return { ...stored, codec, isExact: reader.integer('a flag', 0, 1) === 1, json: decodeUtf8(reader.rest()) }

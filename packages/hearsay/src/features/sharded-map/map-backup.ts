@@ -1,4 +1,4 @@
-import { badOption, ByteReader, checkOptions, escapeForTerminal, HearsayError, plural } from 'hearsay-common'
+import { badOption, ByteReader, checkOptions, escapeForTerminal, HearsayError } from 'hearsay-common'
 import { Waiters, withWaitLimits } from 'hearsay-common/io'
 import type { Host } from '../../host/host.ts'
 import {
@@ -14,22 +14,13 @@ import {
 } from '../backup/index.ts'
 import { DEFAULT_TIMEOUT_MS } from '../ring/index.ts'
 import type { ShardedMapRestoreOptions, ShardedMapRestoreResult } from './api.ts'
-import { FORMS, IMPORT_MARK, MAP_BACKUP, type MapRecord } from './backup-records.ts'
-import { CLEARS_KEYS, latestOf } from './clears.ts'
-import { FULL_ADVICE } from './findings.ts'
-import { MAX_COPIED_BYTES, USES } from './protocol/shard-copy.ts'
+import { MAP_BACKUP, type MapBackupDetails, type MapRecord } from './backup-records.ts'
+import { MAX_COPIED_BYTES } from './protocol/entry.ts'
 import { shardOf } from './protocol/shards.ts'
-import {
-  type Baseline,
-  encodeRestore,
-  MAX_RECORDS,
-  OUTCOMES,
-  type Outcome,
-  RESTORE_METHOD,
-  readBaseline,
-} from './restore-wire.ts'
+import { RestoreReport } from './restore-report.ts'
+import { encodeRestore, MAX_RECORDS, OUTCOMES, type Outcome, RESTORE_METHOD } from './restore-wire.ts'
 import { emptyUnlessFinal, type ScanOptions, type ScanRoute, scanPages } from './scan.ts'
-import { NOTHING, SCANS } from './wire.ts'
+import { SCANS } from './wire.ts'
 
 /** A map as a backup or a restore sees it, from inside its ring or from outside. */
 export interface MapAccess {
@@ -44,7 +35,7 @@ export interface MapAccess {
   route(signal: AbortSignal | undefined): Promise<ScanRoute>
 }
 
-type Subject = BackupSubject<string, MapRecord>
+type Subject = BackupSubject<MapBackupDetails, MapRecord>
 
 /** Implements `map.backup()`. */
 export async function writeMapBackup(
@@ -58,8 +49,8 @@ export async function writeMapBackup(
       subject.pending.run(async () => {
         const limits = { signal, strictSince: options.force === true ? undefined : access.host.now() }
         const route = await access.route(signal)
-        const owners = new Owners(subject, route, { signal })
-        const details = [await owners.codec(), ...(await owners.findBaseline(CLEARS_KEYS))].join(' ')
+        const codec = await new Owners(subject, route, 'backup', { signal }).codec()
+        const details = { codec, kind: 'backup' } as const
         let expectedRecords = 0
         for await (const { count } of scanPages(route, SCANS.size, limits)) expectedRecords += count
         return { expectedRecords, details, pages: readRecords(subject, route, limits) }
@@ -83,9 +74,8 @@ async function* readRecords(
   for (;;) {
     const page = await pending.run(() => pages.next(), options.signal)
     if (page.done === true) return
-    yield page.value.entries.map(({ key, value, use, ttlMs, version, origin, isLogout }) => {
-      const form = isLogout ? FORMS.logout : FORMS.encoded
-      return { key, form, value, use, expiresAt: readAt + ttlMs, version, origin }
+    yield page.value.entries.map(({ key, label, uses, value, ttlMs, version, origin }) => {
+      return { key, label, uses, value, expiresAt: readAt + ttlMs, version, origin }
     })
   }
 }
@@ -114,43 +104,23 @@ async function restore(
   const run = <T>(action: () => Promise<T>): Promise<T> => subject.pending.run(action, signal)
   const source = new BackupSource(subject, backup, options, fromMap)
   const verified = await source.verify(true)
-  const { createdAt, details: written } = verified.header
-  const isImport = written === '' || written.startsWith(IMPORT_MARK)
-  const owners = new Owners(subject, await run(() => access.route(signal)), options, createdAt)
+  const { createdAt, details } = verified.header
+  const owners = new Owners(subject, await run(() => access.route(signal)), details.kind, options)
   const codec = await run(() => owners.codec())
-  const [writtenCodec = '', ...seenClears] = written.split(' ')
-  if (!isImport && writtenCodec !== codec) {
-    const problem = `${source.label} has the codec "${escapeForTerminal(writtenCodec)}", but sharded map "${subject.name}" has "${codec}"`
+  if (details.kind !== 'import' && details.codec !== codec) {
+    const problem = `${source.label} has the codec "${escapeForTerminal(details.codec)}", but sharded map "${subject.name}" has "${codec}"`
     throw badOption(`${problem}: restore it into a map with the same codec`)
   }
-  const receipts = isImport ? [`hearsay:restored ${written.slice(0, 100)}`] : CLEARS_KEYS
-  if (written !== '') await run(() => owners.findBaseline(receipts, seenClears.map(Number)))
-  const totals = { restored: 0, deleted: 0, skipped: 0, superseded: 0 }
-  let tooMany = 0
-  let uncertain = 0
+  const report = new RestoreReport(subject.name, details, options)
   await source.replay(verified, async (records) => {
     for (const batch of batchesOf(records))
       for (const [{ key }, change] of await run(() => owners.deliver(batch))) {
-        if (change === 'full') tooMany++
-        else if (change === 'uncertain' && !isImport) uncertain++
-        else if (change === 'skipped' || change === 'superseded' || change === 'uncertain') {
-          totals.skipped++
-          totals.superseded += Number(change !== 'skipped')
-        } else {
-          totals[change === 'deleted' ? change : 'restored']++
-          if (onChange !== undefined && change !== 'rewritten') await run(async () => await onChange({ key, change }))
-        }
+        report.add(change)
+        const isChange = change === 'added' || change === 'replaced' || change === 'deleted'
+        if (onChange !== undefined && isChange) await run(async () => await onChange({ key, change }))
       }
   })
-  if (tooMany + uncertain === 0) return { ...totals, createdAt }
-  if (tooMany === 0) {
-    const done = `sharded map "${subject.name}" ${options.dryRun === true ? 'would restore' : 'has restored'} ${plural(totals.restored, 'key')}`
-    const problem = `cannot determine whether ${uncertain} more were lost or deleted, because it has removed too many keys, was cleared, or cannot reach some members`
-    const advice = 'to add them, which may undo some deletions and logouts, run this again with force (--force)'
-    throw new HearsayError('ERR_REFUSED', `${done}, but ${problem}: ${advice}`)
-  }
-  const problem = `sharded map "${subject.name}" has room for ${plural(totals.restored, 'key')}, but not for ${tooMany} more`
-  throw new HearsayError('ERR_STORE_FULL', `${problem}: ${FULL_ADVICE}; then run this again`)
+  return report.conclude(createdAt)
 }
 
 function* batchesOf(records: readonly MapRecord[]): Generator<MapRecord[]> {
@@ -187,13 +157,10 @@ class Owners {
   readonly #subject: Subject
   readonly #route: ScanRoute
   readonly #options: ShardedMapRestoreOptions
-  readonly #createdAt: number
-  /** The baselines with which the owners have answered receipts. */
-  readonly #answers: Baseline[] = []
-  #baseline: Baseline | undefined
+  readonly #kind: MapBackupDetails['kind']
 
-  constructor(subject: Subject, route: ScanRoute, options: ShardedMapRestoreOptions, createdAt = 0) {
-    this.#createdAt = createdAt
+  constructor(subject: Subject, route: ScanRoute, kind: MapBackupDetails['kind'], options: ShardedMapRestoreOptions) {
+    this.#kind = kind
     this.#subject = subject
     this.#route = route
     this.#options = options
@@ -208,25 +175,12 @@ class Owners {
     })
   }
 
-  /**
-   * Asks the owners of some receipts for the baseline of later requests. Returns the versions of their calls of `clear()`.
-   * @param seen - The versions of the calls to leave out.
-   */
-  async findBaseline(keys: readonly string[], seen: readonly number[] = []): Promise<number[]> {
-    const receipt = { form: FORMS.receipt, value: NOTHING, use: USES.kept, expiresAt: Infinity, version: 0, origin: 0 }
-    await Promise.all(keys.map((key) => this.deliver([{ ...receipt, key }]))) // a response has only one baseline
-    const since = Math.min(...this.#answers.map((answer) => answer.since))
-    const clears = this.#answers.flatMap((answer) => answer.clears)
-    this.#baseline = { since, clears: latestOf(clears.filter(({ version }) => !seen.includes(version))) }
-    return clears.map(({ version }) => version)
-  }
-
   deliver(records: readonly MapRecord[]): Promise<Map<MapRecord, Exclude<Outcome, 'retry'>>> {
     const done = new Map<MapRecord, Exclude<Outcome, 'retry'>>()
     const send = async ([owner, own]: [string | undefined, MapRecord[]]): Promise<void> => {
       const answer = owner === undefined ? undefined : await this.#ask(owner, own)
       for (const [i, record] of own.entries()) {
-        const outcome = OUTCOMES[answer?.outcomes[i] ?? 0] ?? 'retry'
+        const outcome = OUTCOMES[answer?.outcomes[i] ?? -1] ?? 'retry'
         if (outcome !== 'retry') done.set(record, outcome)
       }
     }
@@ -266,23 +220,14 @@ class Owners {
       isDryRun: dryRun === true,
       needsMerge: route.needsMerge(owner),
       sentAt: this.#subject.host.wallClock(),
-      createdAt: this.#createdAt,
-      baseline: this.#baseline,
+      kind: this.#kind,
       records,
     })
     const limits = { signal, timeoutMs: DEFAULT_TIMEOUT_MS }
-    const response = await route.call(owner, RESTORE_METHOD, request, limits).catch((error: HearsayError) => {
-      if (error.code !== 'ERR_NO_HANDLER') return emptyUnlessFinal(error)
-      throw new HearsayError(
-        'ERR_UNSUPPORTED',
-        `${owner} runs a hearsay that cannot back up or restore a map: upgrade it`,
-      )
-    })
+    const response = await route.call(owner, RESTORE_METHOD, request, limits).catch(emptyUnlessFinal)
     const reader = new ByteReader(response)
     if (reader.isAtEnd) return undefined
     const codec = reader.text('a codec').slice(0, 20)
-    const baseline = readBaseline(reader)
-    if (baseline !== undefined) this.#answers.push(baseline)
     return { codec, outcomes: reader.rest() }
   }
 }

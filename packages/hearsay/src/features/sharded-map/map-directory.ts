@@ -3,11 +3,14 @@ import { fileError } from 'hearsay-common/io'
 import { sha256 } from '../../core/sha256.ts'
 import type { ClosableStorage } from '../../host/host.ts'
 import type { Context } from '../../plugin-api/context.ts'
+import type { DataDirectory } from '../../plugin-api/data-directory.ts'
 import type { DiskMonitor } from '../../plugin-api/disk-monitor.ts'
 import type { Finding } from '../../transport/ports.ts'
 import { type Directory, readCopy, type StoredCopy } from './protocol/disk.ts'
 import type { Replication } from './protocol/replication.ts'
 
+/** A release that knows only earlier versions of the data directory would take today's shards for damaged ones. */
+const DIRECTORY_VERSION = 2
 /** The name of a copy's folder is its id. */
 const COPY_NAME = /^\d+$/
 /** The file of a copy on a real disk. A simulated disk has only the folder. */
@@ -35,7 +38,7 @@ export class MapDirectory implements Directory {
    */
   finding: Finding | undefined
   hasDamagedCopy = false
-  readonly group: () => string
+  readonly #data: Pick<DataDirectory, 'group' | 'requireVersion'>
   readonly #context: Context
   readonly #monitor: DiskMonitor
   readonly #subject: string
@@ -51,20 +54,24 @@ export class MapDirectory implements Directory {
   constructor(
     context: Context,
     monitor: DiskMonitor,
+    data: Pick<DataDirectory, 'group' | 'requireVersion'>,
     dataDir: string,
     name: string,
     subject: string,
-    group: () => string,
   ) {
     const parent = `${context.host.files.resolve(dataDir)}/maps`
     // The folder's name includes a hash of the map's name. The name alone is not enough, because it may have characters
     // that a folder cannot have, or differ from another map's name only in case.
     const hash = toHex(sha256(encodeUtf8(name)).subarray(0, 4))
-    this.group = group
+    this.#data = data
     this.#context = context
     this.#monitor = monitor
     this.#subject = subject
     this.#folders = [parent, `${parent}/${name.replace(/[^\w-]/g, '_').slice(0, 40)}-${hash}`]
+  }
+
+  group(): string {
+    return this.#data.group()
   }
 
   /**
@@ -76,6 +83,7 @@ export class MapDirectory implements Directory {
     const { host } = this.#context
     const step = async (): Promise<void> => {
       if (this.#isClosed) return
+      await this.#data.requireVersion(DIRECTORY_VERSION)
       for (const folder of this.#folders)
         await host.files.createFolder(folder).then(() => host.files.syncFolderOf(folder))
       for (const ids = await this.#list(); this.#replication === undefined; ) {

@@ -10,57 +10,41 @@ import {
 } from '../../plugin-api/codec.ts'
 import { HANDLERS, writerFor } from '../ring/index.ts'
 import { AnnouncedWrites } from './announced-writes.ts'
-import { applyCount, type Count, encodeSum, encodeTotal, prefixOf, RecentCounts } from './count.ts'
-import { CountEviction } from './count-eviction.ts'
+import { applyCount, type Count, encodeSum, encodeTotal, RecentCounts, usesOf } from './count.ts'
 import type { Holder } from './holder.ts'
+import { applyWrite, type KeyState, type Outcome } from './key-operations.ts'
 import { checkRoom, crowdedKeys } from './memory.ts'
+import { MAX_RESULT_BYTES, RESULT_MS } from './protocol/change.ts'
+import { Entry, MAX_KEY_LENGTH, SEGMENTS } from './protocol/entry.ts'
+import { prefixOf } from './protocol/eviction-order.ts'
+import { isSession, labelAfter } from './protocol/label.ts'
 import type { LocalShard, ReplicatedShards } from './protocol/replicated-shards.ts'
 import type { Reply } from './protocol/requests.ts'
-import { join, type Pieces, Rope } from './protocol/rope.ts'
-import {
-  type Dot,
-  Entry,
-  MAX_KEY_LENGTH,
-  MAX_RESULT_BYTES,
-  RESULT_MS,
-  type Stamp,
-  USES,
-} from './protocol/shard-copy.ts'
+import { join, type Pieces } from './protocol/rope.ts'
 import { shardOf } from './protocol/shards.ts'
-import { type SignInRole, signInRoleOf } from './sign-ins.ts'
+import { afterDeletion } from './protocol/tombstones.ts'
 import {
   type Batch,
-  CONDITIONS,
   COUNTS,
+  encodeResponse,
   failure,
-  GENERATION_MARK,
   INTERRUPTED,
   isLazy,
   isRead,
-  MIN_TOMBSTONE_MS,
   NOTHING,
   OPERATIONS,
   type Operation,
   RETRY,
-  REUSE_MARK,
-  reuseMarkOf,
   STATUSES,
   writeOutcome,
-  writeTtl,
 } from './wire.ts'
 
 /** A value longer than this is assumed not to be a number, which saves decoding it. */
 const MAX_NUMBER_BYTES = 1024
 /** How often an owner tries to store the counts that it has kept in memory, in milliseconds. */
 const STORE_MS = 1000
-const NO = Uint8Array.of(0)
-const YES = Uint8Array.of(1)
-
-/** The response to a write, and the key's new entry. Without `entry`, the key stays as it is. */
-interface Outcome {
-  readonly response: Uint8Array
-  readonly entry?: Entry | undefined
-}
+/** About the length of an encoded count. */
+const COUNT_BYTES = 8
 
 /** Runs the operations of a sharded map on the holders of their key. */
 export class MapService {
@@ -70,7 +54,6 @@ export class MapService {
   readonly #holder: Holder
   readonly #shards: ReplicatedShards
   readonly #valueName: string
-  readonly #countEviction: CountEviction
   readonly #announced: AnnouncedWrites
   /**
    * The time at which each count was recently set or reset, on the clock that the members share. If a member reports
@@ -94,13 +77,6 @@ export class MapService {
     this.#shards = holder.shards
     this.#valueName = `a value of ${this.subject}`
     this.#announced = new AnnouncedWrites(holder)
-    this.#countEviction = new CountEviction(holder, (entry) => {
-      try {
-        return this.#countOf(entry, this.#now)
-      } catch {
-        return undefined // the map's codec has changed
-      }
-    })
     this.#replacements = new RecentCounts(() => holder.shards.account.maxBytes)
     this.#unstored = new RecentCounts(() => 8 * holder.shards.account.maxBytes)
   }
@@ -130,9 +106,9 @@ export class MapService {
    * read, because the owner could otherwise evict the session as unused before it hears of the read.
    */
   needsOwner(id: number, key: string, { type }: Operation): boolean {
-    const { purpose, context } = this.#holder
-    if (type !== OPERATIONS.use || purpose !== 'sessions') return false
-    return this.#shards.local.get(id)?.get(key)?.use === USES.unused && !context.ownership.isOwner(id)
+    const entry = type === OPERATIONS.use ? this.#shards.local.get(id)?.get(key) : undefined
+    const isFirstRead = entry?.label.class === 'session' && entry.segment === SEGMENTS.unread
+    return isFirstRead && !this.#holder.context.ownership.isOwner(id)
   }
 
   /** Answers a read from this node's copy. Returns undefined if the copy cannot answer it at once. */
@@ -146,7 +122,7 @@ export class MapService {
     const hasExpired = entry !== undefined && entry.expiresAt <= now
     if (hasExpired && !allowsPending) return undefined
     if (ownership.isOwner(id)) counters.served++
-    const response = this.#describe(hasExpired ? undefined : entry, now, operation)
+    const response = encodeResponse(hasExpired ? undefined : entry, now)
     if (operation.type === OPERATIONS.use) run(() => this.#shards.onRead(id, key))
     return response
   }
@@ -243,8 +219,7 @@ export class MapService {
   #removeExpired(key: string, shard: LocalShard): Pieces {
     const now = this.#now
     const entry = shard.get(key)
-    if (entry?.isTombstone !== false || entry.expiresAt > now)
-      return this.#describe(entry, now, { type: OPERATIONS.get })
+    if (entry?.isTombstone !== false || entry.expiresAt > now) return encodeResponse(entry, now)
     this.#shards.remove(shard, [key])
     return NOTHING
   }
@@ -257,38 +232,29 @@ export class MapService {
     isLazyBatch: boolean,
   ): Uint8Array {
     const writer = writerFor()
-    if (!isLazyBatch) this.#evictFor(key, shard, operations)
-    const isInMemory = isLazyBatch && this.#shards.failedDiskOf(shard) !== undefined
-    const isNewCount = !isInMemory && shard.get(key)?.isTombstone !== false && operations.some(startsCount)
-    const noRoom = isNewCount ? this.#countEviction.makeRoom(shard, key, !isLazyBatch) : undefined
+    const shards = this.#shards
+    const isOfCounts = operations.every(({ type }) => type === OPERATIONS.count)
+    const isInMemory = isLazyBatch && isOfCounts && shards.failedDiskOf(shard) !== undefined
+    if (!isInMemory) this.#evictFor(key, shard, operations)
     const now = this.#now
+    const { forgottenUntil } = shards.local
     const found = this.#unstoredEntry(key, shard) ?? shard.get(key)
-    const stored = found?.isTombstone === true && found.expiresAt <= now ? undefined : found // the sweep removes it
-    const first = this.#shards.nextStamp(shard)
-    let entry = stored !== undefined && stored.expiresAt > now ? stored : undefined
-    let last: Stamp | undefined
+    const first = shards.nextStamp(shard)
+    let entry = found !== undefined && found.expiresAt > now ? found : undefined
+    let writes = 0
     for (const operation of operations) {
-      const stamp = last === undefined ? first : { ...last, version: last.version + 1 }
       if (writer.length > MAX_RESULT_BYTES / 2) break
       try {
-        const { type } = operation
-        if (noRoom !== undefined && startsCount(operation) && !isLazy(operation)) throw noRoom
-        const outcome =
-          type === OPERATIONS.count
-            ? this.#count(key, operation, entry, stamp, now)
-            : this.#apply(key, operation, entry, stamp, now)
+        const state = { stored: entry, version: first.version + writes, now, forgottenUntil }
+        const outcome = this.#apply(key, operation, state)
         if (writer.length + outcome.response.length > MAX_RESULT_BYTES - 8) break
         if ('entry' in outcome) {
           if (!isLazyBatch) this.assertStorable(shard)
-          const refusal =
-            outcome.entry?.use === USES.count || (type === OPERATIONS.count && outcome.entry?.isTombstone !== false)
-              ? undefined
-              : checkRoom(this.#holder, shard, key, outcome.entry)
-          if (refusal?.code === 'ERR_STORE_FULL')
-            this.#holder.problems.onFull('is full, and refuses writes that need more memory')
-          if (refusal !== undefined) throw refusal
+          // An existing count always goes on, and a new one that expires makes room for itself.
+          const isExempt = operation.type === OPERATIONS.count && (entry !== undefined || outcome.entry?.isEvictable)
+          if (isExempt !== true) this.#assertRoom(shard, key, outcome.entry)
           entry = outcome.entry
-          last = stamp
+          writes++
         }
         writeOutcome(writer, outcome.response)
       } catch (error) {
@@ -298,7 +264,8 @@ export class MapService {
     const response = writer.toBytes()
     // A request that changes nothing needs no write, unless it is a retry. A retry must record its result, because the
     // first attempt may still arrive, and must then not run.
-    if (entry === stored && last === undefined && !isRetry) return response
+    const hasExpired = writes === 0 && found?.isTombstone === false && entry === undefined
+    if (writes === 0 && !hasExpired && !isRetry) return response
     if (isInMemory) {
       this.#keepInMemory(key, entry)
       this.#keepResult(slot, sequence, response)
@@ -306,14 +273,28 @@ export class MapService {
     }
     this.#unstored.set(key, undefined, now)
     const mode = isLazyBatch ? 'lazy' : operations.every(isOfStore) ? 'quiet' : 'normal'
-    // An expired entry goes in a change of its own, because a removal with a result counts as the client's deletion.
-    if (last === undefined && entry !== stored)
-      this.#shards.write(shard, { ...first, entries: [[key, undefined]], result: undefined }, undefined, mode)
-    const { view, writer: author, version } = last ?? this.#shards.nextStamp(shard)
-    const entries = last === undefined ? [] : [[key, entry] as const]
-    const change = { view, writer: author, version, entries, result: { slot, sequence, response } }
-    this.#shards.write(shard, change, undefined, mode)
+    if (hasExpired) shards.remove(shard, [key], mode)
+    const result = { slot, sequence, response }
+    if (writes === 0)
+      shards.write(shard, { ...shards.nextStamp(shard), kind: 'cleanup', entries: [], result }, undefined, mode)
+    else {
+      const { view, writer: author } = first
+      const version = first.version + writes - 1
+      shards.write(
+        shard,
+        { view, writer: author, version, kind: 'write', entries: [[key, entry]], result },
+        undefined,
+        mode,
+      )
+    }
     return response
+  }
+
+  #assertRoom(shard: LocalShard, key: string, entry: Entry | undefined): void {
+    const refusal = checkRoom(this.#holder, shard, key, entry)
+    if (refusal?.code === 'ERR_STORE_FULL')
+      this.#holder.problems.onFull('is full, and refuses writes that need more memory')
+    if (refusal !== undefined) throw refusal
   }
 
   /** Returns a key's count from `#unstored`, unless another owner has changed the key since. */
@@ -361,8 +342,8 @@ export class MapService {
       this.#unstored.set(key, undefined, this.#now)
       if (shard === undefined || entry === undefined) continue
       const stamp = shards.nextStamp(shard)
-      const entries = [[key, new Entry(stamp, entry.value, entry.expiresAt, entry.use)] as const]
-      shards.write(shard, { ...stamp, entries, result: undefined }, undefined, 'lazy')
+      const entries = [[key, entry.with({ version: stamp.version })] as const]
+      shards.write(shard, { ...stamp, kind: 'write', entries }, undefined, 'lazy')
     }
   }
 
@@ -381,130 +362,37 @@ export class MapService {
   }
 
   /**
-   * Evicts before a request runs: the oldest tombstones if the request may leave one, and other entries if a new session
-   * or cached value would push the shard over its size limit.
+   * Evicts before a request runs: the oldest tombstones if the request may leave one, and other entries if an evictable
+   * one would push the shard over its size limit.
    */
   #evictFor(key: string, shard: LocalShard, operations: readonly Operation[]): void {
+    const { eviction, account } = this.#shards
     let largest = -1
-    for (const { type, argument } of operations) {
-      if (isEvictable(type)) this.#holder.purpose ??= type === OPERATIONS.save ? 'sessions' : 'cache'
-      if (isEvictable(type)) largest = Math.max(largest, (argument as Uint8Array).length)
-      else if (
-        type === OPERATIONS.destroy ||
-        type === OPERATIONS.delete ||
-        (this.#shards.mayBeSplit && type === OPERATIONS.count)
-      )
-        this.#shards.eviction.limitTombstones(this.#shards.account.maxTombstones)
+    for (const operation of operations) {
+      const { type, argument } = operation
+      if (writesEvictable(operation)) largest = Math.max(largest, (argument as Uint8Array).length)
+      else if (type === OPERATIONS.count && shard.get(key) === undefined) largest = Math.max(largest, COUNT_BYTES)
+      else if (type === OPERATIONS.destroy || type === OPERATIONS.delete)
+        eviction.limitTombstones(account.maxTombstones)
     }
     const keys = largest < 0 ? [] : crowdedKeys(shard, key, largest, this.#now)
     if (keys.length > 0) this.#shards.remove(shard, keys)
   }
 
-  #describe(entry: Entry | undefined, now: number, { type }: Pick<Operation, 'type'>): Pieces {
-    if (entry === undefined || entry.isTombstone) return NOTHING
-    const writer = new Rope()
-    if (type === OPERATIONS.use || type === OPERATIONS.peek) writer.byte(entry.use)
-    writer.integer(entry.version)
-    writeTtl(writer, entry.expiresAt - now)
-    entry.writeValue(writer)
-    return writer.toPieces()
+  #apply(key: string, operation: Operation, state: KeyState): Outcome {
+    if (isRead(operation)) return { response: join(encodeResponse(state.stored, state.now)) }
+    if (operation.type === OPERATIONS.count) return this.#count(key, operation, state)
+    return operation.type === OPERATIONS.increment ? this.#increment(operation, state) : applyWrite(operation, state)
   }
 
-  /** @param stored - The key's entry or tombstone, unless that has expired. */
-  #apply(key: string, operation: Operation, stored: Entry | undefined, dot: Dot, now: number): Outcome {
-    const { type, ttlMs, argument } = operation
-    const current = stored?.isTombstone === true ? undefined : stored
-    const existed = current === undefined ? NO : YES
-    if (isRead(operation)) return { response: join(this.#describe(current, now, operation)) }
-    // The logout of an absent session needs no tombstone if it says so, but the shard logs it for a restore.
-    if (type === OPERATIONS.destroy && operation.condition === CONDITIONS.present && stored === undefined)
-      return { response: NO, entry: undefined }
-    if (!this.#holds(operation, current, stored)) return { response: NO }
-    if (type <= OPERATIONS.save) {
-      const isUsed = operation.isUsed === true || current?.use === USES.used
-      const use = !isEvictable(type) ? USES.kept : isUsed ? USES.used : USES.unused
-      const value = type === OPERATIONS.save ? this.#marked(operation, stored, dot) : (argument as Uint8Array)
-      return { response: YES, entry: new Entry(dot, value, now + ttlMs, use, now, value === argument) }
-    }
-    if (type === OPERATIONS.increment) {
-      const { value = 0, expiresAt = now + ttlMs } = this.#countOf(current, now) ?? {}
-      const sum = { value: value + (argument as number), expiresAt, isBlocked: false }
-      return { response: encodeSum(sum, now), entry: this.#entryOf(sum, dot, USES.kept) }
-    }
-    if (type === OPERATIONS.renew && operation.isUsed === true && current?.isEvictable === true)
-      return { response: YES, entry: new Entry(dot, current.value, current.expiresAt, USES.used, now) }
-    if (type === OPERATIONS.expire || type === OPERATIONS.renew) {
-      const isNeeded =
-        current !== undefined && (type === OPERATIONS.expire || current.expiresAt - now < (argument as number))
-      if (!isNeeded) return { response: existed }
-      return { response: YES, entry: new Entry(dot, current.value, now + ttlMs, current.use, now) }
-    }
-    if (stored?.isFinal === true) return { response: NO }
-    if (type === OPERATIONS.destroy) {
-      // A session that is absent here may exist on the other side of a partition, with an unknown TTL. The tombstone
-      // then lasts for `ttlMs`, which is the longest TTL that the session store has used.
-      const unknownUntil = this.#shards.mayBeSplit ? now + ttlMs : 0
-      return { response: existed, entry: this.#logoutOf(dot, current?.expiresAt ?? unknownUntil) }
-    }
-    // A session store uses a conditional delete only to remove an expired session. Such a delete leaves no tombstone,
-    // because the other side of a partition may have renewed the session.
-    if (this.#holder.purpose === 'sessions' && operation.condition === current?.version)
-      return { response: YES, entry: undefined }
-    // Even an absent key is deleted, because another copy or a backup file may have it.
-    return { response: existed, entry: this.tombstoneOf(key, current, dot) }
+  #increment({ ttlMs, argument }: Operation, state: KeyState): Outcome {
+    const { value = 0, expiresAt = state.now + ttlMs } = this.#countOf(state.stored, state.now) ?? {}
+    const sum = { value: value + (argument as number), expiresAt, isBlocked: false }
+    return { response: encodeSum(sum, state.now), entry: this.#entryOf(sum, 'own', state) }
   }
 
-  /** Returns what a client's deletion leaves of a key. The deletion of a session is a logout, whichever method asks for it. */
-  tombstoneOf(key: string, current: Entry | undefined, dot: Dot): Entry | undefined {
-    const isSession = current !== undefined && this.roleOf(key, current) === 'session'
-    return isSession ? this.#logoutOf(dot, current.expiresAt) : this.#holder.tombstones.create(dot)
-  }
-
-  #logoutOf(dot: Dot, sessionEnd: number): Entry {
-    return new Entry(dot, null, Math.max(sessionEnd, this.#now + MIN_TOMBSTONE_MS))
-  }
-
-  /** Sessions and cached values look alike, so an evictable entry is a session unless the map is known to be a cache. */
-  roleOf(key: string, entry: Pick<Entry, 'use' | 'value'>): SignInRole | undefined {
-    if (entry.use !== USES.unused && entry.use !== USES.used) return this.signInRoleOf(key, entry.value)
-    return this.#holder.purpose === 'cache' ? this.signInRoleOf(key, entry.value) : 'session'
-  }
-
-  /** See {@link signInRoleOf}. A value that cannot be decoded has no role. */
-  signInRoleOf(key: string, bytes: Uint8Array | undefined): SignInRole | undefined {
-    try {
-      return bytes && signInRoleOf(key, this.decode(bytes))
-    } catch {
-      return undefined
-    }
-  }
-
-  /** Returns the value that a `save` stores: with a new {@link REUSE_MARK} after a logout, and else with the current one. */
-  #marked({ argument, prefix }: Operation, stored: Entry | undefined, { version }: Dot): Uint8Array {
-    const current = prefix || (stored?.isEvictable === true ? String(this.decode(stored.value as Uint8Array)) : '')
-    const mark = stored?.isFinal === true ? REUSE_MARK + version : reuseMarkOf(current)
-    const text = mark && String(this.decode(argument as Uint8Array))
-    return text.startsWith('{') ? encodeValue(this.codec, mark + text) : (argument as Uint8Array)
-  }
-
-  #holds(
-    { condition, prefix, createdAt = Infinity }: Operation,
-    current: Entry | undefined,
-    stored: Entry | undefined,
-  ): boolean {
-    if (prefix && (current === undefined || !String(this.decode(current.value as Uint8Array)).startsWith(prefix)))
-      return false
-    if (condition === CONDITIONS.always) return true
-    if (condition === CONDITIONS.absent) return current === undefined
-    if (condition === CONDITIONS.notDestroyed) {
-      if (stored === undefined) return createdAt > this.#shards.local.forgottenUntil
-      const isReused = current?.isEvictable && String(this.decode(current.value as Uint8Array)).startsWith(REUSE_MARK)
-      return !stored.isFinal && isReused !== true
-    }
-    return current !== undefined && (condition === CONDITIONS.present || condition === current.version)
-  }
-
-  #count(key: string, operation: Operation, stored: Entry | undefined, dot: Dot, now: number): Outcome {
+  #count(key: string, operation: Operation, state: KeyState): Outcome {
+    const { stored, version, now } = state
     const { lateAt = Infinity, deadline = Infinity } = operation
     const { time } = this.#shards
     const leftMs = time > lateAt ? (deadline - time) / 1000 : Infinity
@@ -524,8 +412,10 @@ export class MapService {
     const after = applyCount(before, operation, now, Math.max(leftMs, minLeftMs))
     const response = encodeTotal(true, time, operation.condition === COUNTS.reset ? before : after, now)
     if (after === before && operation.condition !== COUNTS.reset) return { response }
-    if (after === undefined) return { response, entry: this.#holder.tombstones.create(dot) }
-    return { response, entry: this.#entryOf(after, dot, after.expiresAt < Infinity ? USES.count : USES.kept) }
+    if (after !== undefined)
+      return { response, entry: this.#entryOf(after, after.expiresAt < Infinity ? 'count' : 'own', state) }
+    if (stored?.isTombstone === true) return { response }
+    return { response, entry: stored && afterDeletion(stored, 'logout', version, now) }
   }
 
   #countOf(entry: Entry | undefined, now: number): Count | undefined {
@@ -533,10 +423,18 @@ export class MapService {
     return this.decodeCount(entry.expiresAt, entry.value as Uint8Array)
   }
 
-  #entryOf({ value, expiresAt, isBlocked }: Count, dot: Dot, use: number): Entry {
-    if (Number.isFinite(value))
-      return new Entry(dot, encodeValue(this.codec, isBlocked ? { blockedCount: value } : value), expiresAt, use)
-    throw badOption(`cannot increment a key of ${this.subject}, because the sum is ${value}`)
+  #entryOf(count: Count, entryClass: 'own' | 'count', { stored, version, now }: KeyState): Entry {
+    const { value, expiresAt, isBlocked } = count
+    if (!Number.isFinite(value))
+      throw badOption(`cannot increment a key of ${this.subject}, because the sum is ${value}`)
+    const fields = {
+      version,
+      expiresAt,
+      label: labelAfter(stored?.label, entryClass),
+      uses: usesOf(count),
+      usedAt: now,
+    }
+    return new Entry(fields, encodeValue(this.codec, isBlocked ? { blockedCount: value } : value))
   }
 
   /** @throws {HearsayError} `ERR_UNDECODABLE` */
@@ -545,37 +443,14 @@ export class MapService {
   }
 }
 
-/**
- * Merges the two values of a session after a partition. If their generations differ, one side has regenerated the
- * session, and this function returns a value that marks the session as ended. Otherwise it returns undefined, so that
- * the later write wins.
- */
-export function mergeSessions(codec: Codec<unknown>, ...values: Uint8Array[]): Uint8Array | undefined {
-  try {
-    const [ours, theirs] = values.map((value) => {
-      const text = decodeValue(codec, value, 'a session')
-      return typeof text === 'string' && text.startsWith(GENERATION_MARK) ? text.split('{', 1)[0] : undefined
-    })
-    return ours === theirs ? undefined : encodeValue(codec, GENERATION_MARK)
-  } catch {
-    return undefined // a read of the key reports that it cannot be decoded
-  }
-}
-
-function startsCount({ type, condition }: Operation): boolean {
-  return (
-    type === OPERATIONS.count && (condition === COUNTS.add || condition === COUNTS.block || condition === COUNTS.set)
-  )
-}
-
-function isEvictable(type: number): boolean {
-  return type === OPERATIONS.save || type === OPERATIONS.cache
+function writesEvictable({ type, class: entryClass }: Operation): boolean {
+  return type === OPERATIONS.set && (entryClass === 'cache' || isSession(entryClass))
 }
 
 /**
  * Returns whether a write comes from a session store or a cache. Those read with `peek`, so the backups need not hear
  * at once that the write has committed.
  */
-function isOfStore({ type }: Operation): boolean {
-  return isEvictable(type) || type === OPERATIONS.renew
+function isOfStore(operation: Operation): boolean {
+  return writesEvictable(operation) || operation.type === OPERATIONS.renew
 }

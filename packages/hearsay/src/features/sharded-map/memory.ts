@@ -1,10 +1,11 @@
 import { HearsayError } from 'hearsay-common'
 import { FULL_ADVICE } from './findings.ts'
 import type { Holder } from './holder.ts'
-import { stalestFirst } from './protocol/eviction.ts'
-import { FULL_POOLS } from './protocol/protocol.ts'
+import { type Entry, MAX_COPIED_BYTES, sizeOf, sizeOfValue, withIndex } from './protocol/entry.ts'
+import { EVICTABLE } from './protocol/eviction.ts'
+import { inEvictionOrder } from './protocol/eviction-order.ts'
 import type { LocalShard } from './protocol/replicated-shards.ts'
-import { type Entry, MAX_COPIED_BYTES, MAX_SHARD_BYTES, sizeOf, USES, withIndex } from './protocol/shard-copy.ts'
+import { MAX_SHARD_BYTES } from './protocol/shard-copy.ts'
 
 /** Writes are refused while more than this many bytes wait for one backup's acknowledgment. */
 const MAX_BACKLOG = 512 * 1024 * 1024
@@ -39,9 +40,8 @@ export function checkRoom(
   if (shard.bytes + growth > MAX_SHARD_BYTES)
     return new HearsayError('ERR_TOO_LARGE', `the keys in one shard of ${subject} may have only 7 MiB together`)
   const needed = withIndex(shard.bytes, growth)
-  const pool = entry?.use === USES.count ? 'counts' : 'kept'
-  const isFull = isEvictable ? needed > maxBytes : shards.account.exceeds(pool, shards.pending.bytes + needed)
-  const fullBackup = isEvictable ? undefined : shard.backups.find(({ fullPools }) => fullPools & FULL_POOLS[pool])
+  const isFull = isEvictable ? needed > maxBytes : shards.account.exceeds('kept', shards.pending.bytes + needed)
+  const fullBackup = isEvictable ? undefined : shard.backups.find((backup) => backup.isFull)
   const full = isFull ? context.node : fullBackup
   if (full === undefined) return undefined
   return new HearsayError(
@@ -52,14 +52,17 @@ export function checkRoom(
 
 /** Returns the keys to evict so that a shard stays within its size limit when `key` gets a value of `length` bytes. */
 export function crowdedKeys(shard: LocalShard, key: string, length: number, now: number): string[] {
-  let bytes = shard.bytes + sizeOf(key, { isTombstone: false, length }) - sizeOf(key, shard.get(key))
+  let bytes = shard.bytes + sizeOfValue(key, length) - sizeOf(key, shard.get(key))
   if (bytes <= MAX_SHARD_BYTES) return []
   const keys: string[] = []
-  const victims = [...shard.copy.entries]
+  const candidates = [...shard.copy.entries]
     .filter(([other, entry]) => entry.isEvictable && other !== key && shard.get(other) === entry)
-    .map(([other, entry]) => ({ key: other, use: entry.use, usedAt: entry.usedAt, size: sizeOf(other, entry) }))
-  const compare = stalestFirst(victims, now)
-  for (const victim of victims.sort((a, b) => a.use - b.use || compare(a, b))) {
+    .map(([other, entry]) => {
+      const { segment, version, uses, usedAt } = entry
+      return { key: other, segment, version, uses, usedAt, size: sizeOf(other, entry) }
+    })
+  const bySegment = Map.groupBy(candidates, ({ segment }) => segment)
+  for (const victim of EVICTABLE.flatMap((segment) => inEvictionOrder(bySegment.get(segment) ?? [], segment, now))) {
     if (bytes <= CROWDED_SHARE * MAX_SHARD_BYTES) break
     bytes -= victim.size
     keys.push(victim.key)

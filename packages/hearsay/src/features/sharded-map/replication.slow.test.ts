@@ -19,7 +19,6 @@ import { Replication } from './protocol/replication.ts'
 import type { Participant } from './protocol/link.ts'
 import type { Shard } from './protocol/shard-table.ts'
 import { shardOf } from './protocol/shards.ts'
-import { TOMBSTONE_MS } from './protocol/tombstones.ts'
 import { View } from './protocol/view.ts'
 import { WAIT } from './protocol/work.ts'
 
@@ -324,19 +323,6 @@ describe('a sharded map', () => {
     await net.settle(map.clear())
     expect(new Set(before)).toEqual(new Set([true, 'ERR_STORE_FULL']))
     expect((await fill('new')).map(String).sort()).toEqual(before.map(String).sort())
-  })
-
-  it('keeps tombstones for as long as members are cut off, with one timer for all of them', async () => {
-    const { net, members } = await start(3, AVAILABLE)
-    const [a, b, c] = members
-    const schedule = vi.spyOn(VirtualHost.prototype, 'schedule')
-    const keepTombstones = vi.spyOn(Replication.prototype, 'keepTombstones')
-    net.partition([a.node], [b.node, c.node])
-    await net.advance(120_000)
-    expect(schedule.mock.calls.filter(([delayMs]) => delayMs === TOMBSTONE_MS / 3)).toHaveLength(members.length)
-    await net.advance(TOMBSTONE_MS)
-    const replications = new Set(keepTombstones.mock.contexts as Replication[])
-    expect(Array.from(replications, ({ mayBeSplit }) => mayBeSplit)).toEqual([true, true, true])
   })
 
   it('hands its keys to a member that has just returned, and has no quorum yet', async () => {

@@ -7,7 +7,7 @@ import { KeyvStore } from '../../adapters/keyv/index.ts'
 import { hearsayDriver } from '../../adapters/unstorage/index.ts'
 import { virtualNetwork } from '../../testing/index.ts'
 import { type OpenShardedMap, type ShardedMapRestoreOptions, shardedMap } from './index.ts'
-import { type ImportKind, MapImport } from './map-import.ts'
+import { type ImportKind, MapImport } from '../../adapters/import/map-import.ts'
 import { shardOf } from './protocol/shards.ts'
 
 type Map = Member['map']

@@ -1,10 +1,10 @@
 import { ByteWriter, Slab } from 'hearsay-common'
 import { writerFor } from '../ring/index.ts'
-import { recordClear } from './clears.ts'
 import type { Holder } from './holder.ts'
-import type { MapService } from './map-service.ts'
 import type { LocalShard } from './protocol/replicated-shards.ts'
-import type { Entry } from './protocol/shard-copy.ts'
+import type { Entry } from './protocol/entry.ts'
+import { ENTRY_CLASSES, writeLabel } from './protocol/label.ts'
+import { afterDeletion } from './protocol/tombstones.ts'
 import type { ScanRequest } from './scan.ts'
 import { NOTHING, SCANS, writeTtl } from './wire.ts'
 
@@ -25,17 +25,12 @@ const ENTRIES = new ByteWriter(SLAB)
  * node cannot serve the first shard at the moment.
  * @throws {HearsayError} `ERR_UNAVAILABLE`
  */
-export async function serveScan(
-  holder: Holder,
-  service: MapService,
-  request: ScanRequest,
-  from: string,
-): Promise<Uint8Array> {
+export async function serveScan(holder: Holder, request: ScanRequest, from: string): Promise<Uint8Array> {
   const { host, run } = holder.context
   await new Promise<void>((resolve) => host.defer(resolve)) // or a scan of this node's own keys would starve its I/O
   if (holder.isClosed) return NOTHING
   host.reportLag()
-  const page = new PageBuilder(holder, service, request)
+  const page = new PageBuilder(holder, request)
   const refused = run(() => page.fill(from))
   const response = page.toBytes()
   const { shards, problems } = holder
@@ -50,7 +45,6 @@ class PageBuilder {
   /** Each resolves with whether the deletion of a shard's keys has committed. */
   readonly deletions: Promise<boolean>[] = []
   readonly #holder: Holder
-  readonly #service: MapService
   readonly #request: ScanRequest
   readonly #now: number
   readonly #maxBytes: number
@@ -60,8 +54,7 @@ class PageBuilder {
   #finished = 0
   #isCut = false
 
-  constructor(holder: Holder, service: MapService, request: ScanRequest) {
-    this.#service = service
+  constructor(holder: Holder, request: ScanRequest) {
     this.#holder = holder
     this.#request = request
     this.#now = holder.context.host.elapsed()
@@ -75,17 +68,13 @@ class PageBuilder {
     for (const id of this.#request.shards) {
       const shard = needsMerge && !shards.hasMergedWith(from, id) ? false : shards.readShard(id)
       if (shard === false) return id
-      if (kind === SCANS.receipt) {
-        const opened = shards.open(id)
-        if (opened === undefined) return id
-        this.deletions.push(recordClear(shards, opened, this.#request.prefix))
-      } else if (shard !== undefined && kind === SCANS.size) this.#countKeys(shard)
-      else if (shard !== undefined && kind === SCANS.clear) this.#clear(shard)
+      if (kind === SCANS.clear) this.#clear(shard ?? (shards.open(id) as LocalShard))
+      else if (shard !== undefined && kind === SCANS.size) this.#countKeys(shard)
       else if (shard !== undefined) this.#list(shard)
       if (this.#isCut) break
       this.#finished++
       if (this.#entries.length >= this.#maxBytes || this.#visits >= PAGE_VISITS) break
-      if (kind === SCANS.clear && this.#count >= PAGE_DELETIONS) break
+      if (kind === SCANS.clear && this.#count + this.deletions.length >= PAGE_DELETIONS) break
     }
     return undefined
   }
@@ -98,7 +87,9 @@ class PageBuilder {
   }
 
   #countKeys(shard: LocalShard): void {
-    const isPlain = this.#request.prefix === '' && !shard.hasPending && shard.copy.nextExpiry > this.#now
+    const { prefix, classes } = this.#request
+    const wantsAll = prefix === '' && classes.length === ENTRY_CLASSES.length
+    const isPlain = wantsAll && !shard.hasPending && shard.copy.nextExpiry > this.#now
     this.#count += isPlain ? shard.copy.size : this.#matches(shard).length
   }
 
@@ -116,40 +107,39 @@ class PageBuilder {
       this.#count++
       into.text(key)
       writeTtl(into, entry.expiresAt - this.#now)
-      into.integer(entry.use)
+      writeLabel(into, entry.label)
+      into.integer(entry.uses)
       into.integer(entry.length)
       if (!hasValues) continue
       into.integer(entry.version)
-      if (isBackup) {
-        into.integer(shard.copy.origin)
-        into.integer(Number(entry.isFinal))
-      }
+      if (isBackup) into.integer(shard.copy.origin)
       entry.writeValue(into)
     }
   }
 
+  /** A shard without such keys records the call too, because a backup or the other side of a partition may have some. */
   #clear(shard: LocalShard): void {
-    const { shards } = this.#holder
+    const { shards, requiresQuorum } = this.#holder
     const matches = this.#matches(shard)
-    if (matches.length === 0) return
+    if (matches.length === 0 && requiresQuorum && shard.copy.hasRemoved) return
     this.#count += matches.length
     shards.eviction.limitTombstones(shards.account.maxTombstones, matches.length)
     const stamp = shards.nextStamp(shard)
-    const entries = matches.map(([key, entry]) => [key, this.#service.tombstoneOf(key, entry, stamp)] as const)
-    this.deletions.push(
-      new Promise((resolve) => shards.write(shard, { ...stamp, entries, result: undefined }, resolve)),
+    const entries = matches.map(
+      ([key, entry]) => [key, afterDeletion(entry, 'cleared', stamp.version, this.#now)] as const,
     )
+    this.deletions.push(new Promise((resolve) => shards.write(shard, { ...stamp, kind: 'clear', entries }, resolve)))
   }
 
   /** Returns the entries of a shard that the request wants, as `get()` would see them. */
   #matches(shard: LocalShard): (readonly [string, Entry])[] {
-    const { kind, prefix } = this.#request
+    const { kind, prefix, classes } = this.#request
     const after = this.#finished === 0 ? this.#request.after : undefined
     const matches: (readonly [string, Entry])[] = []
     for (const pair of shard.acknowledgedEntries()) {
       const { 0: key, 1: entry } = pair
       this.#visits++
-      const isWanted = !entry.isTombstone || (entry.isFinal && kind === SCANS.backup)
+      const isWanted = (!entry.isTombstone || kind === SCANS.backup) && classes.includes(entry.label.class)
       if (!isWanted || entry.expiresAt <= this.#now || !key.startsWith(prefix)) continue
       if (after === undefined || key > after) matches.push(pair)
     }

@@ -2,8 +2,8 @@ import { ByteReader, HearsayError, type HearsayErrorCode } from 'hearsay-common'
 import type { Placement } from '../../core/placement.ts'
 import { DEFAULT_TIMEOUT_MS, writerFor } from '../ring/index.ts'
 import { RemoteError, type RequestOptions, type RpcApi } from '../rpc/index.ts'
-import { CLEARS_SHARDS } from './clears.ts'
-import { MAX_COPIED_BYTES, readKey, USES } from './protocol/shard-copy.ts'
+import { MAX_COPIED_BYTES, MAX_USES, readKey } from './protocol/entry.ts'
+import { ENTRY_CLASSES, type EntryClass, type Label, readClass, readLabel, writeClass } from './protocol/label.ts'
 import { SHARD_COUNT, shardOf } from './protocol/shards.ts'
 import { NOTHING, readTtl, SCAN_METHOD, SCANS } from './wire.ts'
 
@@ -23,16 +23,18 @@ export interface ScannedEntry {
   readonly size: number
   /** The time until the key expires, in milliseconds, or `Infinity`. */
   readonly ttlMs: number
-  /** The eviction class: 0 for never, 1 or 2 for a session or a cached value that is unread or read, 3 for a count. */
-  readonly use: number
-  /** Only for a backup: the `origin` of the key's shard, and whether the entry is the tombstone of a logout. */
+  readonly label: Label
+  /** How often clients have come back for the entry. */
+  readonly uses: number
+  /** Only for a backup: the `origin` of the key's shard. */
   readonly origin: number
-  readonly isLogout: boolean
 }
 
 /** The options of a scan. `timeoutMs` applies to each page. */
 export interface ScanOptions extends RequestOptions {
   readonly prefix?: string | undefined
+  /** Selects the entries of these classes. Default: all. */
+  readonly classes?: readonly EntryClass[] | undefined
   /** Whether to read the values too. */
   readonly values?: boolean | undefined
   /**
@@ -72,8 +74,7 @@ type Remaining = Map<number, string | undefined>
 export async function* scanPages(route: ScanRoute, kind: number, options: ScanOptions): AsyncGenerator<ScanPage, void> {
   const { signal, timeoutMs = DEFAULT_TIMEOUT_MS } = options
   const remaining: Remaining = new Map()
-  for (let id = 0; id < SHARD_COUNT; id++)
-    if (kind !== SCANS.receipt || CLEARS_SHARDS.has(id)) remaining.set(id, undefined)
+  for (let id = 0; id < SHARD_COUNT; id++) remaining.set(id, undefined)
   let deadline = route.now() + timeoutMs
   while (remaining.size > 0) {
     if (signal?.aborted === true)
@@ -83,6 +84,7 @@ export async function* scanPages(route: ScanRoute, kind: number, options: ScanOp
       const request = encodeScan(route.map, {
         kind,
         prefix: options.prefix ?? '',
+        classes: options.classes ?? ENTRY_CLASSES,
         strictMs: options.strictSince === undefined ? 0 : Math.ceil(route.now() - options.strictSince) + 1,
         needsMerge: route.needsMerge(owner),
         after: remaining.get(shards[0] as number),
@@ -123,6 +125,7 @@ function assign(remaining: Remaining, placement: Placement | undefined): [owner:
 export interface ScanRequest {
   readonly kind: number
   readonly prefix: string
+  readonly classes: readonly EntryClass[]
   /** The time since `ScanOptions.strictSince`, or 0. */
   readonly strictMs: number
   readonly needsMerge: boolean
@@ -132,11 +135,14 @@ export interface ScanRequest {
   readonly shards: readonly number[]
 }
 
-function encodeScan(map: string, { kind, prefix, strictMs, needsMerge, after, shards }: ScanRequest): Uint8Array {
+function encodeScan(map: string, request: ScanRequest): Uint8Array {
+  const { kind, prefix, classes, strictMs, needsMerge, after, shards } = request
   const writer = writerFor(map)
   for (const number of [kind, strictMs, needsMerge, after !== undefined]) writer.integer(Number(number))
   if (after !== undefined) writer.text(after)
   writer.text(prefix)
+  writer.integer(classes.length)
+  for (const entryClass of classes) writeClass(writer, entryClass)
   for (let i = 0; i < shards.length; i++) writer.integer((shards[i] as number) - (shards[i - 1] ?? 0))
   return writer.toBytes()
 }
@@ -144,15 +150,18 @@ function encodeScan(map: string, { kind, prefix, strictMs, needsMerge, after, sh
 /** @throws {DecodeError} */
 export function readScan(from: ByteReader): ScanRequest {
   const flag = (): boolean => from.integer('a flag', 0, 1) === 1
-  const kind = from.integer('a kind of scan', SCANS.keys, SCANS.receipt)
+  const kind = from.integer('a kind of scan', SCANS.keys, SCANS.backup)
   const strictMs = from.integer('a duration')
   const needsMerge = flag()
   const after = flag() ? readKey(from) : undefined
   const prefix = readKey(from)
+  const classes = Array.from({ length: from.integer('the number of classes', 0, ENTRY_CLASSES.length) }, () =>
+    readClass(from),
+  )
   const shards: number[] = []
   for (let id = 0; !from.isAtEnd; shards.push(id))
     id += from.integer('a shard', Math.min(1, shards.length), SHARD_COUNT - 1 - id)
-  return { kind, prefix, strictMs, needsMerge, after, shards }
+  return { kind, prefix, classes, strictMs, needsMerge, after, shards }
 }
 
 /**
@@ -170,20 +179,20 @@ function readPage(from: ByteReader, kind: number, shards: readonly number[], rem
   while (!from.isAtEnd) {
     const key = readKey(from)
     const ttlMs = readTtl(from)
-    const use = from.integer('a use', 0, USES.count)
+    const label = readLabel(from)
+    const uses = from.integer('the number of uses', 0, MAX_USES)
     const size = from.integer('the length of a value', 0, MAX_COPIED_BYTES)
     const version = hasValues ? from.integer('a version') : 0
     const origin = isBackup ? from.integer('an origin') : 0
-    const isLogout = isBackup && from.integer('a flag', 0, 1) === 1
     entries.push({
       key,
       value: hasValues ? from.raw('a value', size) : NOTHING,
       version,
       size,
       ttlMs,
-      use,
+      label,
+      uses,
       origin,
-      isLogout,
     })
   }
   if (isCut) {
@@ -203,6 +212,8 @@ function readPage(from: ByteReader, kind: number, shards: readonly number[], rem
  * errors are hearsay's own, and so keep their codes.
  */
 export function emptyUnlessFinal(error: unknown): Uint8Array {
+  if ((error as HearsayError).code === 'ERR_NO_HANDLER')
+    throw new HearsayError('ERR_UNSUPPORTED', 'a member of the map runs another version of hearsay: use the same one')
   if (error instanceof RemoteError)
     throw new HearsayError(error.code as HearsayErrorCode, error.message, { cause: error })
   if (error instanceof HearsayError && error.code === 'ERR_ABORTED') throw error

@@ -37,12 +37,12 @@ import type { Connections } from './connections.ts'
 import { readSum, type Sum } from './count.ts'
 import { type CountLimits, Counters } from './counters.ts'
 import type { Holder } from './holder.ts'
-import { KINDS, scopeOf } from './clears.ts'
 import { type MapAccess, restoreMapBackup, writeMapBackup } from './map-backup.ts'
 import type { MapService } from './map-service.ts'
 import { tooLarge } from './memory.ts'
 import type { Pieces } from './protocol/rope.ts'
-import { MAX_COPIED_BYTES, USES } from './protocol/shard-copy.ts'
+import { MAX_COPIED_BYTES } from './protocol/entry.ts'
+import type { Label } from './protocol/label.ts'
 import { SCAN_RETRY_MS, type ScannedEntry, type ScanOptions, type ScanPage, type ScanRoute, scanPages } from './scan.ts'
 import {
   CONDITIONS,
@@ -52,7 +52,7 @@ import {
   type Operation,
   operationOf,
   plain,
-  readTtl,
+  readResponse,
   SCANS,
 } from './wire.ts'
 
@@ -160,16 +160,14 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     key: string,
     options: CallOptions,
     isUse: boolean,
-  ): Promise<(ShardedMapEntry<T> & { readonly isFirstUse: boolean; readonly isEvictable: boolean }) | undefined> {
+  ): Promise<(ShardedMapEntry<T> & { readonly isFirstUse: boolean; readonly label: Label }) | undefined> {
     this.assertOpen()
     const running = this.#client.read(key, isUse ? USE : PEEK, options)
     const response = 'then' in running ? await running : running
-    const entry = this.#readEntry(response, true)
+    const entry = readResponse(response)
     if (entry === undefined) return undefined
-    const use = headOf(response)[0]
-    const { value, version, ttlMs } = entry
-    const isUnused = use === USES.unused
-    return { value, version, ttlMs, isFirstUse: isUse && isUnused, isEvictable: isUnused || use === USES.used }
+    const { value, version, ttlMs, label, uses } = entry
+    return { value: this.service.decode(value) as T, version, ttlMs, label, isFirstUse: isUse && uses === 0 }
   }
 
   /** @internal Runs a write on a valid key, and resolves with whether its condition has held. */
@@ -214,11 +212,6 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     return this.holder.context.host.elapsed()
   }
 
-  /** @internal Whether a key that is absent may be on a member that is away. */
-  get mayLackKeys(): boolean {
-    return this.holder.shards.mayBeSplit
-  }
-
   /** @internal Throws if this node knows that it is cut off. */
   assertReachable(): void {
     const refusal = this.#client.checkReachable()
@@ -261,13 +254,15 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
 
   async clear(options: ShardedMapScanOptions = NO_OPTIONS): Promise<void> {
     await Array.fromAsync(this.#pages(SCANS.clear, this.#checkScan(options)))
-    await this.finishClear(KINDS.all, options)
   }
 
-  /** @internal Call it after deleting all keys of some `KINDS`, so that a restore leaves out those that the map had lost. */
-  async finishClear(kinds: number, { prefix = '', signal, timeoutMs }: ScanOptions): Promise<void> {
-    await Array.fromAsync(this.#pages(SCANS.receipt, { prefix: scopeOf(kinds, prefix), signal, timeoutMs }))
-    this.holder.problems.assertComplete()
+  /**
+   * @internal Like `clear()`, for the entries of some classes. A store that has deleted its keys one by one calls it with
+   *   no class, so that a restore knows of the call. It fails at once if this node knows that it is cut off.
+   */
+  async clearClasses(options: ScanOptions & Required<Pick<ScanOptions, 'classes'>>): Promise<void> {
+    this.assertReachable()
+    await Array.fromAsync(this.#pages(SCANS.clear, options))
   }
 
   backup(target: string | BackupWriter, options: BackupOptions = NO_OPTIONS): Promise<BackupResult> {
@@ -309,15 +304,9 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     return read('then' in response ? await response : response)
   }
 
-  readonly #readEntry = (response: Pieces, hasUse = false): ShardedMapEntry<T> | undefined => {
-    const head = headOf(response)
-    if (head.length === 0) return undefined
-    const reader = new ByteReader(head)
-    if (hasUse) reader.byte('a use')
-    const version = reader.integer('a version')
-    const ttlMs = readTtl(reader)
-    const bytes = head === response ? reader.raw('a value', head.length - reader.offset) : (response[1] as Uint8Array)
-    return { value: this.service.decode(bytes) as T, version, ttlMs }
+  readonly #readEntry = (response: Pieces): ShardedMapEntry<T> | undefined => {
+    const entry = readResponse(response)
+    return entry && { value: this.service.decode(entry.value) as T, version: entry.version, ttlMs: entry.ttlMs }
   }
 
   readonly #readValue = (response: Pieces): T | undefined => this.#readEntry(response)?.value
@@ -375,10 +364,6 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     checkKey(prefix ?? '')
     return { prefix, signal, timeoutMs }
   }
-}
-
-function headOf(response: Pieces): Uint8Array {
-  return response instanceof Uint8Array ? response : (response[0] as Uint8Array)
 }
 
 async function* flatten<R>(pages: AsyncIterable<ScanPage>, read: (entry: ScannedEntry) => R): AsyncIterableIterator<R> {

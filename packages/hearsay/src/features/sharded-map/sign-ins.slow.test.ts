@@ -3,7 +3,7 @@ import { type MapCluster, start } from '../../../../../test/features/sharded-map
 import { type AuthStorage, hearsayStorage } from '../../adapters/better-auth/index.ts'
 import { hearsayDriver, type UnstorageDriver } from '../../adapters/unstorage/index.ts'
 import { deleteMapKey, findMap } from './inspect.ts'
-import { type ImportKind, MapImport } from './map-import.ts'
+import { type ImportKind, MapImport } from '../../adapters/import/map-import.ts'
 
 const sessionOf = (token: string): string => JSON.stringify({ session: { token }, user: { id: 'asha' } })
 const AUTH_JS = { key: 'user:session:token', value: { sessionToken: 'token', userId: 'asha' } }

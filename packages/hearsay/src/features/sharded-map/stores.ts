@@ -12,11 +12,10 @@ import {
 import { sha256 } from '../../core/sha256.ts'
 import { DEFAULT_TIMEOUT_MS } from '../ring/index.ts'
 import type { ShardedMap } from './api.ts'
-import { KINDS } from './clears.ts'
 import { MAX_TIMEOUT_MS, MOVING_MS, SLOW_MS } from './client.ts'
-import { prefixOf, SEPARATOR, type Sum } from './count.ts'
+import type { Sum } from './count.ts'
 import type { CountLimits } from './counters.ts'
-import { USES } from './protocol/shard-copy.ts'
+import { prefixOf, SEPARATOR } from './protocol/eviction-order.ts'
 import type { ScannedEntry } from './scan.ts'
 import type { OpenShardedMap } from './sharded-map.ts'
 import { COUNTS, MAX_TTL_MS, OPERATIONS, type Penalty } from './wire.ts'
@@ -122,6 +121,11 @@ export function fitPrefix(prefix: string): string {
   return prefix.length > MAX_LENGTH.prefix ? hashOf(prefix) : fitKey(prefix)
 }
 
+/** Turns the name that a library has given to a generation of a session into a number above 0. */
+export function generationOf(name: string): number {
+  return 1 + Number.parseInt(hashOf(name).slice(-13), 16)
+}
+
 /** Returns the key of a limiter's count. */
 export function countKey(prefix: string, key: string): string {
   return (prefix === '' ? '' : fitPrefix(prefix) + SEPARATOR) + (key.includes(SEPARATOR) ? hashOf(key) : fitKey(key))
@@ -205,18 +209,15 @@ export class Limiter {
   resetAll(): Promise<void> {
     const operation = { type: OPERATIONS.count, condition: COUNTS.reset, ttlMs: Infinity }
     // Without a prefix, any key looks like this limiter's own.
-    const isOwn = ({ key, use }: ScannedEntry): boolean =>
-      prefixOf(key) === this.#start && (this.#start !== '' || use === USES.count)
+    const isOwn = ({ key, label }: ScannedEntry): boolean =>
+      prefixOf(key) === this.#start && (this.#start !== '' || label.class === 'count')
     const { writeMs = DEFAULT_TIMEOUT_MS } = this.#limits
     return this.#map.use(async (map) => {
       map.assertReachable()
       await map.flush({ timeoutMs: writeMs }) // so that the owners know this process's keys
       const pages = map.scan({ prefix: this.#start, timeoutMs: writeMs })
       await forEachEntry(pages, (entry) => isOwn(entry) && map.count(entry.key, operation, this.#limits))
-      await map.finishClear(this.#start === '' ? KINDS.bareCount : KINDS.all, {
-        prefix: this.#start,
-        timeoutMs: writeMs,
-      })
+      await map.clearClasses({ classes: [], timeoutMs: writeMs })
     })
   }
 

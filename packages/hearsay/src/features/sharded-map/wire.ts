@@ -2,13 +2,23 @@ import { ByteReader, type ByteWriter, HearsayError, type HearsayErrorCode } from
 import { writerFor } from '../ring/index.ts'
 import type { ShardedMapSetOptions } from './api.ts'
 import type { Reply } from './protocol/requests.ts'
-import { join } from './protocol/rope.ts'
-import { MAX_COPIED_BYTES } from './protocol/shard-copy.ts'
+import { join, type Pieces, Rope } from './protocol/rope.ts'
+import { readFlag, writeFlag } from './protocol/change.ts'
+import { type Entry, MAX_COPIED_BYTES } from './protocol/entry.ts'
+import {
+  type EntryClass,
+  isTombstone,
+  type Label,
+  readClass,
+  readLabel,
+  writeClass,
+  writeLabel,
+} from './protocol/label.ts'
 
 /** The rpc method that asks an owner for one page of its shards. */
-export const SCAN_METHOD = 'hearsay.map.scan'
+export const SCAN_METHOD = 'hearsay.map.scan.2'
 /** The rpc method with which an operator's node reads or writes a key, without opening the map itself. */
-export const KEY_METHOD = 'hearsay.map.key'
+export const KEY_METHOD = 'hearsay.map.key.2'
 /** The rpc method with which such a node has a value converted by the map's codec. */
 export const CODEC_METHOD = 'hearsay.map.codec'
 /** The directions of {@link CODEC_METHOD}. */
@@ -17,42 +27,24 @@ export const CONVERSIONS = { toJson: 0, fromInput: 1 } as const
 export const CODECS = ['structured', 'json', 'text', 'bytes', 'custom'] as const
 /** The longest TTL, which is over 300 years. */
 export const MAX_TTL_MS = 1e13
-/** The least time for which a destroyed session leaves a tombstone. */
-export const MIN_TOMBSTONE_MS = 3_600_000
-/**
- * The prefix of a stored session that was regenerated under the same id. It is followed by the session's generation,
- * and then by the session's JSON.
- */
-export const GENERATION_MARK = 'hearsay:generation:'
-/**
- * The owner puts this prefix, and a version, before a session that takes over the id of a destroyed one. A request that
- * has loaded the destroyed session expects another prefix, and so cannot save it again.
- */
-export const REUSE_MARK = 'hearsay:generation:#'
-
-/** Returns the {@link REUSE_MARK} of a stored session with its version, or an empty string. */
-export function reuseMarkOf(text: string): string {
-  return text.startsWith(REUSE_MARK) ? text.slice(0, text.indexOf('{')) : ''
-}
 
 /** The operations on one key. Those that are not methods of a map are described in README.md. */
 export const OPERATIONS = {
   get: 0,
   peek: 1,
   use: 2,
-  set: 4,
-  cache: 5,
-  save: 6,
-  delete: 7,
-  destroy: 8,
-  expire: 10,
-  renew: 11,
-  increment: 12,
-  count: 13,
+  set: 3,
+  delete: 4,
+  destroy: 5,
+  drop: 6,
+  invalidate: 7,
+  expire: 8,
+  renew: 9,
+  increment: 10,
+  count: 11,
 } as const
-const OPERATION_TYPES: ReadonlySet<number> = new Set(Object.values(OPERATIONS))
-/** The operations on all keys. Version 0.6 used the lower numbers for another format, and refuses these. */
-export const SCANS = { keys: 3, entries: 4, size: 5, clear: 6, backup: 7, receipt: 8 } as const
+/** The operations on all keys. */
+export const SCANS = { keys: 0, entries: 1, size: 2, clear: 3, backup: 4 } as const
 /** The conditions of a write. A higher number is a version. */
 export const CONDITIONS = { always: 0, absent: 1, present: 2, notDestroyed: 3 } as const
 /** The kinds of `count` operation. The kind is sent in the operation's `condition` field. */
@@ -104,16 +96,20 @@ export interface Operation {
    * milliseconds: the key is renewed only if its remaining TTL is lower.
    */
   readonly argument?: Uint8Array | number | undefined
-  /** For `save` and `destroy`: the text with which the current value must start. */
-  readonly prefix?: string | undefined
+  /** For `set`, the class of the entry. Default: `own`. For a deletion, `cleared` if it is a part of a `clear()`. */
+  readonly class?: EntryClass | undefined
+  /** For `set` of a session: its generation. By default, the owner keeps the current one, or starts one after a logout. */
+  readonly generation?: number | undefined
+  /** For `set` and `destroy`: the generation that the current session must have. */
+  readonly ifGeneration?: number | undefined
   /**
-   * For `save` and `renew`: whether the client has sent its session cookie back, so that a full map evicts the session
+   * For `set` and `renew`: whether the client has sent its session cookie back, so that a full map evicts the session
    * last. With this flag, `renew` only marks the session as used, and leaves the TTL unchanged.
    */
   readonly isUsed?: boolean | undefined
   /**
-   * For `save` with the condition `notDestroyed`: when the session was created, on the clock that the members share.
-   * The owner refuses the save if the key is missing and the owner has dropped the tombstone of a logout from that time
+   * For `set` with the condition `notDestroyed`: when the session was created, on the clock that the members share.
+   * The owner refuses the write if the key is missing and the owner has dropped the tombstone of a logout from that time
    * or later, because that logout may have been this session's.
    */
   readonly createdAt?: number | undefined
@@ -171,7 +167,7 @@ export function isPeek({ type }: Operation): boolean {
 
 /** Returns whether an operation is answered before the backups have it. */
 export function isLazy({ type, condition }: Operation): boolean {
-  return type === OPERATIONS.count && condition < COUNTS.set
+  return type === OPERATIONS.invalidate || (type === OPERATIONS.count && condition < COUNTS.set)
 }
 
 /** Encodes a request. */
@@ -199,15 +195,19 @@ export function readBatch(from: ByteReader): Batch {
 }
 
 function writeOperation(into: ByteWriter, operation: Operation): void {
-  const { type, condition, ttlMs, argument, prefix = '', penalty, lateAt = Infinity, deadline = Infinity } = operation
+  const { type, condition, ttlMs, argument, penalty, lateAt = Infinity, deadline = Infinity } = operation
   into.integer(type)
   into.integer(condition)
   writeTtl(into, ttlMs)
   if (type >= OPERATIONS.renew) into.double((argument as number | undefined) ?? 0)
   else if (argument !== undefined) into.bytes(argument as Uint8Array)
-  if (type === OPERATIONS.save || type === OPERATIONS.destroy) into.text(prefix)
-  if (type === OPERATIONS.save || type === OPERATIONS.renew) into.integer(Number(operation.isUsed === true))
-  if (type === OPERATIONS.save) into.integer(operation.createdAt ?? 0)
+  if (hasClass(type)) {
+    writeClass(into, operation.class ?? 'own')
+    writeOptional(into, operation.generation)
+    writeOptional(into, operation.ifGeneration)
+    writeOptional(into, operation.createdAt)
+  }
+  if (type === OPERATIONS.set || type === OPERATIONS.renew) writeFlag(into, operation.isUsed === true)
   if (type !== OPERATIONS.count) return
   into.double(lateAt)
   into.double(deadline)
@@ -219,20 +219,73 @@ function writeOperation(into: ByteWriter, operation: Operation): void {
 
 function readOperation(from: ByteReader): Operation {
   const type = from.integer('an operation', 0, OPERATIONS.count)
-  if (!OPERATION_TYPES.has(type)) from.fail('an operation is unknown')
   const condition = from.integer('a condition', 0, type === OPERATIONS.count ? COUNTS.reset : undefined)
   const ttlMs = readTtl(from)
-  const hasValue = type >= OPERATIONS.set && type <= OPERATIONS.save
+  const hasValue = type === OPERATIONS.set
   const value = hasValue ? from.raw('a value', from.integer('a length', 0, MAX_COPIED_BYTES)) : undefined
   const argument = type >= OPERATIONS.renew ? from.double('an amount') : value
-  const prefix = type === OPERATIONS.save || type === OPERATIONS.destroy ? from.text('a prefix') : undefined
-  const isUsed = (type === OPERATIONS.save || type === OPERATIONS.renew) && from.integer('a flag', 0, 1) === 1
-  const createdAt = (type === OPERATIONS.save && from.integer('a time')) || undefined
+  if (hasClass(type)) {
+    const entryClass = readClass(from)
+    if (hasValue && (isTombstone(entryClass) || entryClass === 'count')) from.fail('a value cannot have this class')
+    const generation = readOptional(from)
+    const ifGeneration = readOptional(from)
+    const createdAt = readOptional(from)
+    const isUsed = hasValue && readFlag(from)
+    return { type, condition, ttlMs, argument, class: entryClass, generation, ifGeneration, createdAt, isUsed }
+  }
+  const isUsed = type === OPERATIONS.renew && readFlag(from)
   const lateAt = type === OPERATIONS.count ? from.double('a time') : undefined
   const deadline = type === OPERATIONS.count ? from.double('a deadline') : undefined
   const factor = type === OPERATIONS.count ? from.integer('a factor', 0, 3) - 1 : -1
   const penalty = factor < 0 ? undefined : { limit: from.double('a limit'), blockMs: readTtl(from), factor }
-  return { type, condition, ttlMs, argument, prefix, isUsed, createdAt, penalty, lateAt, deadline }
+  return { type, condition, ttlMs, argument, isUsed, penalty, lateAt, deadline }
+}
+
+function hasClass(type: number): boolean {
+  return type === OPERATIONS.set || type === OPERATIONS.delete || type === OPERATIONS.destroy
+}
+
+function writeOptional(into: ByteWriter, number: number | undefined): void {
+  writeFlag(into, number !== undefined)
+  if (number !== undefined) into.integer(number)
+}
+
+function readOptional(from: ByteReader): number | undefined {
+  return readFlag(from) ? from.integer('a number') : undefined
+}
+
+/** The response to a read of a key that has a value. */
+export interface ReadResponse {
+  readonly value: Uint8Array
+  readonly version: number
+  readonly ttlMs: number
+  readonly label: Label
+  readonly uses: number
+}
+
+/** The inverse of {@link readResponse}. A large value is the second piece. */
+export function encodeResponse(entry: Entry | undefined, now: number): Pieces {
+  if (entry === undefined || entry.isTombstone) return NOTHING
+  const writer = new Rope()
+  writeLabel(writer, entry.label)
+  writer.integer(entry.uses)
+  writer.integer(entry.version)
+  writeTtl(writer, entry.expiresAt - now)
+  entry.writeValue(writer)
+  return writer.toPieces()
+}
+
+/** Returns undefined if the key has no value. @throws {DecodeError} */
+export function readResponse(response: Pieces): ReadResponse | undefined {
+  const head = response instanceof Uint8Array ? response : (response[0] as Uint8Array)
+  if (head.length === 0) return undefined
+  const from = new ByteReader(head)
+  const label = readLabel(from)
+  const uses = from.integer('the number of uses')
+  const version = from.integer('a version')
+  const ttlMs = readTtl(from)
+  const value = head === response ? from.raw('a value', head.length - from.offset) : (response[1] as Uint8Array)
+  return { value, version, ttlMs, label, uses }
 }
 
 /** Writes the response to one operation, or its error. */

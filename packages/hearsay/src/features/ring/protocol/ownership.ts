@@ -316,10 +316,6 @@ export class Ownership implements ShardOwnership {
     return this.#context.gone.has(instance)
   }
 
-  hasFailed(instance: number): boolean {
-    return this.#context.gone.has(instance) && !this.#context.left.has(instance) && !this.#byInstance.has(instance)
-  }
-
   hasAnswered(instance: number): boolean {
     return (this.#byInstance.get(instance)?.seen ?? 0) >= this.#firstVersion
   }

@@ -1,14 +1,21 @@
+import { SEGMENTS, type Segment } from './entry.ts'
 import type { ShardTable } from './shard-table.ts'
 
 /**
  * The parts of a map that compete for memory:
  *
- * - `kept`: the application's own keys, which are never evicted.
- * - `sessions`: the sessions whose cookie has come back.
+ * - `kept`: the entries that are never evicted.
+ * - `sessions`: the sessions that hold data, and whose cookie has come back.
  * - `counts`: the counts of rate limiters.
  * - `spare`: the other sessions, and cached values.
  */
 export type Pool = 'kept' | 'sessions' | 'counts' | 'spare'
+
+/** How far a map may exceed its budget: as a multiple of its option `maxBytes`, and of the node's budget. */
+export interface Ceiling {
+  readonly ofMaxBytes: number
+  readonly ofBudget: number
+}
 
 /**
  * A tier gets the memory that the tiers before it leave, but at least the share `floor` of the budget. A flood of guests,
@@ -34,8 +41,6 @@ export interface AccountOwner {
   readonly maxBytes: number | undefined
   /** The budget that all maps of the node without that option share, in bytes. */
   budgetBytes(): number
-  /** Whether the entries that have been read are cached values, and not sessions. */
-  isCache(): boolean
 }
 
 /** One map's part of the memory that the maps of a node share. */
@@ -67,6 +72,17 @@ export class Account {
     return Math.min(TOMBSTONES.max, share / TOMBSTONES.perBytes)
   }
 
+  /**
+   * How much of {@link maxBytes} is taken by entries whose loss a user would notice: those of this map, or those of all
+   * maps that share the node's budget if they take a larger share of that.
+   */
+  get usedBytes(): number {
+    const usedBy = (account: Account): number => account.#table.bytes - account.bytesOf('spare')
+    if (this.#owner.maxBytes !== undefined) return usedBy(this)
+    const shared = this.#sharing.reduce((sum, account) => sum + usedBy(account), 0)
+    return Math.max(usedBy(this), Math.round((shared * this.maxBytes) / this.#owner.budgetBytes()))
+  }
+
   /** The memory of the map's entries and tombstones. */
   get totalBytes(): number {
     return this.#table.bytes + TOMBSTONE_BYTES * this.#table.tombstones
@@ -92,11 +108,10 @@ export class Account {
   }
 
   bytesOf(pool: Pool): number {
-    const { bytes, evictableBytes, unusedBytes, countBytes } = this.#table
-    if (pool === 'kept') return bytes - evictableBytes - countBytes
-    if (pool === 'counts') return countBytes
-    const spareBytes = this.#owner.isCache() ? evictableBytes : unusedBytes
-    return pool === 'spare' ? spareBytes : evictableBytes - spareBytes
+    const { segmentBytes } = this.#table
+    if (pool !== 'spare') return segmentBytes[SEGMENTS[pool]] as number
+    const [empty = 0, unread = 0, cached = 0] = segmentBytes
+    return empty + unread + cached
   }
 
   /** Returns the memory that a pool may use, given what all other pools use now. */
@@ -114,19 +129,19 @@ export class Account {
 
   /**
    * Returns the map's share of a multiple of the budget, among all maps of the node. A failover can fill a map that far.
-   * It is never less than that multiple of the option `maxBytes`.
+   * It is never less than the multiple of the option `maxBytes`.
    */
-  ceiling(multiple: number): number {
+  ceiling({ ofMaxBytes, ofBudget }: Ceiling): number {
     const { maxBytes = 0 } = this.#owner
     const others = this.#others(this.#all, ({ bytes, tombstones }) => bytes + TOMBSTONE_BYTES * tombstones)
-    const share = fairShare(multiple * this.#owner.budgetBytes(), others)
-    return Math.max(multiple * maxBytes, Math.min(multiple * MAX_DEFAULT_BYTES, share))
+    const share = fairShare(ofBudget * this.#owner.budgetBytes(), others)
+    return Math.max(ofMaxBytes * maxBytes, Math.min(ofMaxBytes * MAX_DEFAULT_BYTES, share))
   }
 
   /** Passes the memory that this map has added on to the other maps, if they no longer fit beside it. */
   press(growth: number): void {
     if (this.#owner.maxBytes !== undefined || this.fits()) return
-    for (const other of this.#sharing) if (other !== this && other.#table.evictableBytes > 0) other.#onPressure(growth)
+    for (const other of this.#sharing) if (other !== this && other.#table.hasEvictable) other.#onPressure(growth)
   }
 
   close(): void {
@@ -150,6 +165,12 @@ export class Account {
     }
     return left
   }
+}
+
+/** Returns the pool that a segment belongs to. */
+export function poolOf(segment: Segment): Pool {
+  if (segment <= SEGMENTS.cached) return 'spare'
+  return segment === SEGMENTS.counts ? 'counts' : segment === SEGMENTS.sessions ? 'sessions' : 'kept'
 }
 
 /** Returns what one more user gets of `total` by max-min fairness: the smaller users keep theirs, and the rest share. */

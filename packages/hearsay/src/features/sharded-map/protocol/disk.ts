@@ -5,7 +5,9 @@ import type { Ballot } from '../../../core/ports.ts'
 import type { RecordStorage, StorageWrite } from '../../../core/record-storage.ts'
 import { History } from './history.ts'
 import { type LinkRecord, readRecord, writeRecord } from './records.ts'
-import { type Clock, isMark, MAX_TIME_US, ShardCopy } from './shard-copy.ts'
+import { MAX_TIME_US } from './change.ts'
+import type { Clock } from './entry.ts'
+import { ShardCopy } from './shard-copy.ts'
 import type { Shard, ShardTable } from './shard-table.ts'
 import { SHARD_COUNT } from './shards.ts'
 import { TUNING, until, type Work } from './work.ts'
@@ -13,6 +15,11 @@ import { TUNING, until, type Work } from './work.ts'
 /** The storage key of the record that has the member ids and the history of views. It sorts after the shards' keys. */
 const HEAD = 'head'
 const CHECKSUM_BYTES = 4
+/**
+ * The format of a shard's snapshot and its log. A snapshot starts with the byte 0 and this number. Format 1 has neither,
+ * and starts with a view number, which is never 0.
+ */
+const FORMAT = 2
 /** How many bytes of records are read in one step. */
 const PAGE_BYTES = 64 * 1024
 /** The most changes that may wait to be appended to a shard's log. With more, a new snapshot is written instead. */
@@ -86,6 +93,14 @@ export interface DiskOwner {
   wake(): void
   /** Asks for a call of {@link Disk.onTick}. */
   wakeLater(): unknown
+  /** Decodes a shard of format 1. */
+  readonly readOlder: (snapshot: StoredRecord, log: readonly StoredRecord[]) => ShardCopy
+}
+
+/** The rest of a stored record, and the clock from which its TTLs count. */
+export interface StoredRecord {
+  readonly from: ByteReader
+  readonly clock: Clock
 }
 
 /**
@@ -194,8 +209,10 @@ export class Disk {
         for (const { id, records } of page) {
           const [snapshot, ...log] = records.map((record) => new ByteReader(record.subarray(CHECKSUM_BYTES)))
           const from = snapshot as ByteReader
+          const hasFormat = records[0]?.[CHECKSUM_BYTES] === 0
+          if (hasFormat) readFormat(from)
           const isDropped = isObsolete(id, { number: from.integer('a view number'), digest: from.integer('a digest') })
-          const isRestored = !isDropped && restore(id, this.#readShard(from, log))
+          const isRestored = !isDropped && restore(id, this.#readShard(hasFormat, from, log))
           if (isOwn && log.length > 0) this.#logs.set(id, { view: undefined, bytes: 0, length: log.length, room: 0 })
           if (isOwn ? isDropped : isRestored) this.onChange(id)
           this.#unread.set(stored, keyOf(id + 1))
@@ -219,7 +236,7 @@ export class Disk {
 
   /** Like {@link onChange}, for an owner's write. */
   onWrite(record: Extract<Step, { readonly type: 'change' }>, isLazy: boolean): void {
-    if (this.storesMarks || !isMark(record.change)) this.onChange(record.shard, isLazy, record)
+    if (this.storesMarks || record.change.kind !== 'mark') this.onChange(record.shard, isLazy, record)
   }
 
   /** Returns whether a stored copy that has not been loaded has shards from outside a history. */
@@ -350,18 +367,21 @@ export class Disk {
    */
   #writeShard(into: ByteWriter, { copy, pending }: Shard, { number, digest }: Ballot): void {
     const changes = pending?.map(({ change }) => change)
-    const latest = changes ? copy.with(changes, this.#owner.elapsed()) : copy
-    for (const field of [number, digest]) into.integer(field)
+    const latest = changes ? copy.with(changes) : copy
+    for (const field of [0, FORMAT, number, digest]) into.integer(field)
     into.double(this.#owner.wallClock())
     latest.write(into, this.#owner.elapsed())
   }
 
-  #readShard(snapshot: ByteReader, log: readonly ByteReader[]): ShardCopy {
-    const copy = ShardCopy.read(snapshot, this.#readClock(snapshot))
-    for (const from of log) {
-      for (const clock = this.#readClock(from); !from.isAtEnd; ) {
+  #readShard(hasFormat: boolean, snapshot: ByteReader, log: readonly ByteReader[]): ShardCopy {
+    const first = { from: snapshot, clock: this.#readClock(snapshot) }
+    const rest = log.map((from) => ({ from, clock: this.#readClock(from) }))
+    if (!hasFormat) return this.#owner.readOlder(first, rest)
+    const copy = ShardCopy.read(first.from, first.clock)
+    for (const { from, clock } of rest) {
+      while (!from.isAtEnd) {
         const step = readRecord(from, clock)
-        if (step.type === 'change') copy.apply(step.change, clock.now)
+        if (step.type === 'change') copy.apply(step.change)
         if (step.type === 'used') copy.markUsed(step.key)
       }
     }
@@ -415,6 +435,11 @@ function* pagesOf(storage: RecordStorage, start: string): Generator<{ id: number
     from = keyOf((page.at(-1)?.id as number) + 1)
     yield page
   }
+}
+
+function readFormat(from: ByteReader): void {
+  from.byte('the start of a snapshot')
+  from.integer('a format', FORMAT, FORMAT)
 }
 
 function encode(write: (into: ByteWriter) => void): Uint8Array {

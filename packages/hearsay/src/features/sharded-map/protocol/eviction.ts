@@ -1,31 +1,30 @@
 import { copyString } from 'hearsay-common'
-import type { Account } from './budget.ts'
+import { type Account, poolOf } from './budget.ts'
+import { type Entry, SEGMENTS, type Segment, sizeOf, withIndex } from './entry.ts'
+import { inEvictionOrder, OVERSIZED, type Ranked } from './eviction-order.ts'
 import type { Link } from './link.ts'
 import type { Victim } from './records.ts'
-import { type Entry, sizeOf, USES, withIndex } from './shard-copy.ts'
 import type { Shard, ShardTable } from './shard-table.ts'
 import { SHARD_COUNT } from './shards.ts'
 import { TUNING, type Work } from './work.ts'
 
+/** The segments that can be evicted, in that order. */
+export const EVICTABLE: readonly Segment[] = Object.values(SEGMENTS).filter((segment) => segment < SEGMENTS.kept)
 /**
- * The values that no client has read yet may always use this share of a cache, so that a new value is not evicted
- * before its first read.
+ * The empty sessions and the unread entries may each always use this share of their pool, so that a new entry is not
+ * evicted before its first read.
  */
-const UNUSED_SHARE = 1 / 5
+const MIN_SHARE = 1 / 5
 /**
  * Once the map uses more than this share of `maxBytes`, reads are reported to the other holders at the next tick, so
  * that those holders do not evict keys that are in use.
  */
 const NEARLY_FULL = 3 / 4
-/** A search looks at this many entries, and takes the stalest ones until it has a sixteenth of their size. */
-const SAMPLE = { size: 1024, share: 1 / 16, largeShards: 16 } as const
 /**
- * An entry is **oversized** above `bytes`, or above `multiple` times the smallest entry if that is more. For every
- * `step`th of that threshold beyond it, its idle time counts once more. At twice the threshold, a minute counts as an
- * hour. The median would not do for the smallest entry, because a client with many huge sessions decides the median.
- * `minIdleMs` is added to every idle time, so that size also counts in a burst.
+ * A search looks at about `size` entries, and takes the first ones in the order of eviction until it has the fraction
+ * `share` of their memory. A shard is flooded if it has `flooded` times the average of a segment.
  */
-const OVERSIZED = { bytes: 16_384, multiple: 4, step: 64, minIdleMs: 1000 } as const
+const SAMPLE = { size: 1024, share: 1 / 16, largeShards: 16, flooded: 4 } as const
 /** One step of {@link Eviction.shrink} frees this share of `maxBytes`. */
 const SHRINK_SHARE = 1 / 500
 /** After this node has asked an entry's owner to evict the entry, it does not choose that entry again for this long. */
@@ -33,21 +32,13 @@ const REQUEST_MS = 10_000
 /** The reads of this many keys are reported at the next tick. */
 const MAX_READS = 4096
 
-/** What can be evicted. Tombstones have a limit of their own. */
-type Kind = 'unused' | 'used' | 'tombstone'
 type Candidate = Victim & Ranked
-/** What decides the order of eviction. */
-interface Ranked {
-  readonly usedAt: number
-  readonly size: number
-}
 /** Evicts an entry of a shard that this node has. */
-type Evict = (shard: Shard, victim: Victim) => void
+type Evict = (shard: Shard, victim: Victim, segment: Segment) => void
 
 /** The services that {@link Eviction} needs from the replication protocol. */
 export interface EvictionOwner {
   readonly account: Account
-  isCache(): boolean
   elapsed(): number
   /** Returns a shard if this node serves it. */
   open(id: number): Shard | undefined
@@ -56,16 +47,15 @@ export interface EvictionOwner {
   holdersOf(id: number): readonly Link[]
   /** Returns the link to a shard's owner, if that is another member. */
   ownerOf(id: number): Link | undefined
-  /** Called when this node has evicted a `used` entry. */
-  onUsedEvicted(): void
+  onEvicted(segment: Segment): void
 }
 
 /**
- * Keeps the sessions or the cached values on one member within the limits of its {@link Account}, by a segmented LRU (Karedla, Love and
+ * Keeps the entries on one member within the limits of its {@link Account}, by a segmented LRU (Karedla, Love and
  * Wherry, "Caching Strategies to Improve Disk System Performance", 1994).
  *
- * Entries that no client has read are evicted first, so a crawler or a flood displaces only unread entries. Within a
- * segment, the order is that of {@link stalestFirst}. A member chooses victims among all of its copies, including its
+ * Entries that hold no data or that no client has read are evicted first, so a crawler or a flood displaces only those.
+ * Within a segment, the order is {@link inEvictionOrder}. A member chooses victims among all of its copies, including its
  * backups. The owner of each victim removes it with an ordinary write.
  */
 export class Eviction {
@@ -75,8 +65,8 @@ export class Eviction {
   readonly #owner: EvictionOwner
   /** The keys whose reads have not been reported to the other holders yet, each with its shard. */
   readonly #reads = new Map<string, number>()
-  /** The entries to evict next, sorted so that the stalest one is last. */
-  readonly #candidates: Record<Kind, Candidate[]> = { unused: [], used: [], tombstone: [] }
+  /** The entries to evict next, by segment. The first victim is last in its list. */
+  readonly #candidates: Candidate[][] = Object.values(SEGMENTS).map(() => [])
   readonly #requestedAt = new WeakMap<Entry, number>()
   #hasFirstRead = false
   #hand = 0
@@ -131,136 +121,125 @@ export class Eviction {
 
   /** Evicts entries from this node's copies alone, until those need at most `maxBytes`, or none is left to evict. */
   *shed(maxBytes: number, discard: (shard: Shard, key: string) => void): Work {
-    const evict: Evict = (shard, { key, use }) => (discard(shard, key), this.#count(use))
+    const evict: Evict = (shard, { key }, segment) => (discard(shard, key), this.#count(segment))
     while (this.#table.bytes > maxBytes && this.#free(1, evict)) yield TUNING.stepCost / 256
   }
 
   /** Makes room for one more tombstone. */
   limitTombstones(max: number, added = 1): void {
-    for (let i = 0; i <= added && this.#table.tombstones > max; i++) this.#evictNext('tombstone', this.#request)
+    for (let i = 0; i <= added && this.#table.tombstones > max; i++) this.#evictNext(SEGMENTS.tombstones, this.#request)
   }
 
   /** Handles a backup's request to evict an entry. Refuses if the backup has missed a write or a read of the entry. */
   onRequest(link: Link, victim: Victim): void {
-    const { shard: id, key, version, use } = victim
+    const { shard: id, key, version, uses } = victim
     const shard = this.#owner.open(id)
     const entry = shard?.get(key)
-    if (shard === undefined || entry?.version !== version || !(entry.isEvictable || entry.isTombstone)) return
-    if (entry.use > use || this.#reads.has(key)) link.send({ type: 'used', shard: id, key })
-    else this.#remove(shard, victim)
+    if (shard === undefined || entry?.version !== version || entry.segment === SEGMENTS.kept) return
+    if (entry.uses > uses || this.#reads.has(key)) link.send({ type: 'used', shard: id, key })
+    else this.#remove(shard, victim, entry.segment)
   }
 
   /** Frees up to `wantedBytes`, but only from pools that are over their limit. Returns whether it has evicted anything. */
   #free(wantedBytes: number, evict: Evict): boolean {
     const { account } = this.#owner
-    const { evictableBytes, lastGrowth } = this.#table
-    if (evictableBytes === 0 || account.fits()) return false
-    const spareLimit = account.limitOf('spare')
-    const sessionLimit = this.#owner.isCache() ? undefined : account.limitOf('sessions')
-    const bytes = { unused: this.#table.unusedBytes, used: evictableBytes - this.#table.unusedBytes }
+    if (!this.#table.hasEvictable || account.fits()) return false
     let freed = 0
-    while (freed < wantedBytes) {
-      const unusedLimit =
-        sessionLimit === undefined ? Math.max(UNUSED_SHARE * spareLimit, spareLimit - bytes.used) : spareLimit
-      const kind = bytes.unused > Math.max(unusedLimit, lastGrowth) ? 'unused' : 'used'
-      if (kind === 'used' && bytes.used <= (sessionLimit ?? spareLimit - bytes.unused)) break
-      const size = this.#evictNext(kind, evict)
-      if (size === undefined) break
-      bytes[kind] -= size
-      freed += size
+    const freedIn = { spare: 0, counts: 0, sessions: 0, kept: 0 }
+    const { lastGrowth, segmentBytes } = this.#table
+    // Evictions commit later, so the totals of the table do not show them yet.
+    const bytesIn = EVICTABLE.map((segment) => account.bytesOf(poolOf(segment)))
+    for (const segment of EVICTABLE) {
+      const pool = poolOf(segment)
+      let bytes = segmentBytes[segment] as number
+      if (bytes === 0 || freed >= wantedBytes) continue
+      const limit = account.limitOf(pool)
+      const minBytes = segment <= SEGMENTS.unread ? Math.max(MIN_SHARE * limit, lastGrowth) : 0
+      while (freed < wantedBytes && bytes > minBytes && (bytesIn[segment] as number) - freedIn[pool] > limit) {
+        const size = this.#evictNext(segment, evict)
+        if (size === undefined) break
+        bytes -= size
+        freedIn[pool] += size
+        freed += size
+      }
     }
     return freed > 0
   }
 
   /** Returns the memory that the eviction will free, or undefined if there is nothing to evict. */
-  #evictNext(kind: Kind, evict: Evict): number | undefined {
+  #evictNext(segment: Segment, evict: Evict): number | undefined {
     for (;;) {
-      if (this.#candidates[kind].length === 0) this.#search(kind)
-      const victim = this.#candidates[kind].pop()
+      if (this.#candidates[segment]?.length === 0) this.#search(segment)
+      const victim = this.#candidates[segment]?.pop()
       if (victim === undefined) return undefined
-      const { shard: id, key, version, use, usedAt } = victim
+      const { shard: id, key, version, uses, usedAt, size } = victim
       const shard = this.#table.get(id)
       const entry = shard?.get(key)
-      if (shard === undefined || entry?.version !== version || entry.use !== use || entry.usedAt !== usedAt) continue
-      const bytes = sizeOf(key, entry)
-      const freed = withIndex(shard.bytes - bytes, bytes)
+      if (shard === undefined || entry?.version !== version || entry.uses !== uses || entry.usedAt !== usedAt) continue
+      const freed = withIndex(shard.bytes - size, size)
       this.#requestedAt.set(entry, this.#owner.elapsed())
-      evict(shard, victim)
+      evict(shard, victim, segment)
       return freed
     }
   }
 
   /** Has the owner of an entry remove it. That may be this node. */
-  readonly #request: Evict = (_, victim) => {
-    const { shard: id, key, version, use } = victim
+  readonly #request: Evict = (_, victim, segment) => {
+    const { shard: id, key, version, uses } = victim
     const shard = this.#owner.open(id)
-    if (shard !== undefined) this.#remove(shard, victim)
-    else this.#owner.ownerOf(id)?.send({ type: 'evict', shard: id, key, version, use })
+    if (shard !== undefined) this.#remove(shard, victim, segment)
+    else this.#owner.ownerOf(id)?.send({ type: 'evict', shard: id, key, version, uses })
   }
 
-  #remove(shard: Shard, { key, use }: Victim): void {
+  #remove(shard: Shard, { key }: Victim, segment: Segment): void {
     this.#owner.remove(shard, [key])
-    this.#count(use)
+    this.#count(segment)
   }
 
-  #count(use: number): void {
-    if (use === USES.unused) this.counts.unused++
-    if (use !== USES.used) return
-    this.counts.used++
-    this.#owner.onUsedEvicted()
+  #count(segment: Segment): void {
+    if (segment === SEGMENTS.empty || segment === SEGMENTS.unread) this.counts.unused++
+    if (segment === SEGMENTS.cached || segment === SEGMENTS.sessions) this.counts.used++
+    this.#owner.onEvicted(segment)
   }
 
   /**
    * Finds the next entries to evict, in a sample that starts at the shard where the last search stopped. The sample is
-   * as good as a random one, because a shard's number says nothing about the age of its keys. A few huge entries would
-   * rarely be in it, so it also gets those of the largest shards that it lacks.
+   * as good as a random one, because a shard's number says nothing about the age of its keys. A few huge entries, or a
+   * shard that a client has flooded with keys, would rarely be in it. It therefore also gets those from the largest shards.
    */
-  #search(kind: Kind): void {
+  #search(segment: Segment): void {
     const found: Candidate[] = []
     const now = this.#owner.elapsed()
     const requestedBefore = now - REQUEST_MS
-    const collect = (shard: Shard, minSize: number): void => {
+    /** Adds a shard's oversized entries, and up to `room` others. */
+    const collect = (shard: Shard, room: number): void => {
+      const maxLength = found.length + room
       for (const [key, entry] of shard.copy.entries) {
-        const { version, use, usedAt, isTombstone } = entry
+        const size = entry.segment === segment ? sizeOf(key, entry) : undefined
+        if (size === undefined || (found.length >= maxLength && size <= OVERSIZED.bytes)) continue
+        const { version, uses, usedAt } = entry
         const isFree = shard.get(key) === entry && (this.#requestedAt.get(entry) ?? -Infinity) < requestedBefore
-        if (!isFree || (kind === 'tombstone' ? !isTombstone || entry.isReceipt : use !== USES[kind])) continue
-        const size = sizeOf(key, entry)
-        if (size > minSize) found.push({ shard: shard.id, key, version, use, usedAt, size })
+        if (isFree) found.push({ shard: shard.id, key, version, uses, usedAt, size })
       }
     }
+    const amountOf = ({ copy }: Shard): number => copy.segmentBytes[segment] ?? copy.tombstones
     let left = SHARD_COUNT
     for (; left > 0 && found.length < SAMPLE.size; left--) {
       const shard = this.#table.get((this.#hand = (this.#hand + 1) % SHARD_COUNT))
-      if (shard !== undefined && amountOf(shard, kind) > 0) collect(shard, -1)
+      if (shard !== undefined && amountOf(shard) > 0) collect(shard, Infinity)
     }
     const large: Shard[] = []
     for (; left > 0; left--) {
       const shard = this.#table.get((this.#hand + left) % SHARD_COUNT)
-      if (shard !== undefined && amountOf(shard, kind) > OVERSIZED.bytes) large.push(shard)
+      if (shard !== undefined && amountOf(shard) > OVERSIZED.bytes) large.push(shard)
     }
-    large.sort((a, b) => amountOf(b, kind) - amountOf(a, kind))
-    for (const shard of large.slice(0, SAMPLE.largeShards)) collect(shard, OVERSIZED.bytes)
-    const compare = stalestFirst(found, now)
-    found.sort((a, b) => compare(a, b) || a.version - b.version)
-    let room = SAMPLE.share * found.reduce((sum, { size }) => sum + size + 1, 0)
-    this.#candidates[kind] = found.filter(({ size }) => (room -= size + 1) + size + 1 > 0).reverse()
+    large.sort((a, b) => amountOf(b) - amountOf(a))
+    const floodedAmount = (SAMPLE.flooded * (this.#table.segmentBytes[segment] ?? 0)) / this.#table.shardCount
+    const sampled = found.length
+    for (const shard of large.slice(0, SAMPLE.largeShards))
+      collect(shard, amountOf(shard) > floodedAmount ? 2 * sampled : 0)
+    const ordered = inEvictionOrder(found, segment, now)
+    let room = SAMPLE.share * ordered.reduce((sum, { size }) => sum + size + 1, 0)
+    this.#candidates[segment] = ordered.filter(({ size }) => (room -= size + 1) + size + 1 > 0).reverse()
   }
-}
-
-/**
- * Returns a comparison that sorts a sample of entries by their idle time, longest first. Size counts only for an
- * {@link OVERSIZED} entry, so that a client cannot displace many active users with a few huge sessions.
- */
-export function stalestFirst(sample: readonly Ranked[], now: number): (a: Ranked, b: Ranked) => number {
-  const smallest = sample.reduce((min, { size }) => Math.min(min, size), Infinity)
-  const threshold = Math.max(OVERSIZED.bytes, OVERSIZED.multiple * smallest)
-  const stalenessOf = ({ usedAt, size }: Ranked): number =>
-    (now - usedAt + OVERSIZED.minIdleMs) * (1 + OVERSIZED.step * Math.max(0, size / threshold - 1))
-  return (a, b) => stalenessOf(b) - stalenessOf(a)
-}
-
-/** Returns the number of a shard's tombstones, or the bytes of its entries of another kind. */
-function amountOf({ copy }: Shard, kind: Kind): number {
-  if (kind === 'tombstone') return copy.tombstones
-  return kind === 'unused' ? copy.unusedBytes : copy.evictableBytes - copy.unusedBytes
 }

@@ -1,7 +1,7 @@
 import type { ByteReader, ByteWriter } from 'hearsay-common'
 import { invariant } from '../../../core/invariant.ts'
 import type { Ballot } from '../../../core/ports.ts'
-import type { Stamp } from './shard-copy.ts'
+import type { Stamp } from './change.ts'
 import { SHARD_COUNT } from './shards.ts'
 import { View, type ViewMember } from './view.ts'
 import type { Work } from './work.ts'
@@ -334,11 +334,6 @@ export class Outages {
     if (!this.#isExclusive && (copy?.version ?? 0) > 0) return false
     const writtenIn = this.#isExclusive ? (copy?.view ?? 0) : 0
     return this.#outages.some((outage) => outage.view.number >= writtenIn && needs(outage, shard, outage.abandoned))
-  }
-
-  /** Returns whether a missing member may return with writes of a shard. */
-  isAway(shard: number): boolean {
-    return this.#outages.some((outage) => needs(outage, shard, outage.lost))
   }
 
   /**

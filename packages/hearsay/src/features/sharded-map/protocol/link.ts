@@ -102,8 +102,8 @@ export class Link {
   committed = 0
   /** The size of the unacknowledged records, in bytes. */
   backlog = 0
-  /** The sum of the `FULL_POOLS` for which the member has reached its limit on memory. */
-  fullPools = 0
+  /** See `ReplicationBatch.isFull`. */
+  isFull = false
   hasDiskFailed = false
   /** Whether this node has dropped the member's next batch for a lack of memory. All later records wait behind it. */
   isBlocked = false

@@ -4,17 +4,10 @@ import type { Disk } from './disk.ts'
 import type { Outages } from './history.ts'
 import type { Link, Participant, WriteMode } from './link.ts'
 import type { Offer } from './records.ts'
-import {
-  type Change,
-  type Dot,
-  type Entry,
-  isNewer,
-  MAX_WRITER,
-  type ShardCopy,
-  sizeOf,
-  type Stamp,
-  withIndex,
-} from './shard-copy.ts'
+import { type Change, isNewer, MAX_WRITER, type Stamp } from './change.ts'
+import { sizeOf, withIndex } from './entry.ts'
+import { lacks, mergeDiverged } from './merge.ts'
+import type { ShardCopy } from './shard-copy.ts'
 import type { OnCommit, Shard, ShardTable, Write } from './shard-table.ts'
 import type { View } from './view.ts'
 import { TUNING, until, type Work } from './work.ts'
@@ -36,8 +29,8 @@ export interface PrimaryOwner {
   random(): number
   /** Returns the map's clock, in microseconds. */
   time(): number
-  /** Chooses or builds the entry of a key that was changed on both sides of a partition. */
-  resolve(dot: Dot, ours: Entry, theirs: Entry): Entry
+  /** Called when the merge with a member's copy of a shard has lost keys. */
+  onDiverged(member: string): void
   /** Called when the availability of a shard has changed. */
   onProgress(): void
 }
@@ -153,7 +146,7 @@ export class Primary {
 
   /** Returns the stamp of a shard's next change. If copies cannot diverge, all owners use the writer id 0. */
   nextStamp(shard: Shard): Stamp {
-    shard.writer ??= this.#owner.isOrdered() ? 0 : 1 + (this.#owner.random() % MAX_WRITER)
+    shard.writer ??= this.#owner.isOrdered() ? 0 : 1 + (this.#owner.random() % (MAX_WRITER >> 1)) // see `discard()`
     const version = Math.max(this.#owner.time(), shard.latest.version + 1)
     return { view: shard.preparedIn, writer: shard.writer, version }
   }
@@ -192,16 +185,14 @@ export class Primary {
   }
 
   /**
-   * Removes a key from this node's copy alone. Call it only before this node offers its copies. They then differ as after
-   * a partition, or else this copy counts as newer than the equal ones, but as older than any with a further write.
+   * Removes a key from this node's copy alone. Call it only before this node offers its copies. This copy then counts as
+   * newer than the equal ones, but as older than any with a further write.
    */
   discard(shard: Shard, key: string): void {
     if (shard.state !== 'backup') this.demote(shard)
     const { view, writer, version } = shard.copy
-    const stamp = this.#owner.isOrdered()
-      ? { view, writer: Math.min(MAX_WRITER, writer + 1 + (this.#owner.random() % 4096)), version }
-      : { ...this.nextStamp(shard), view }
-    this.#table.apply(shard, { ...stamp, entries: [[key, undefined]], result: undefined })
+    const higher = Math.min(MAX_WRITER, writer + 1 + (this.#owner.random() % 4096))
+    this.#table.apply(shard, { view, writer: higher, version, kind: 'cleanup', entries: [[key, undefined]] })
     this.disk?.onChange(shard.id)
   }
 
@@ -218,7 +209,7 @@ export class Primary {
     const hasNews = ({ link, offers }: Participant): boolean => {
       const offer = offers.get(id)
       if (offer === undefined) return false
-      return shard.backups.includes(link) ? offer.view > shard.preparedIn : this.#lacks(shard, offer)
+      return shard.backups.includes(link) ? offer.view > shard.preparedIn : this.lacks(shard, offer)
     }
     const isKept = this.#isServed(shard) && !takeover.participants.some(hasNews)
     shard.preparedIn = takeover.view.number
@@ -235,8 +226,8 @@ export class Primary {
     const offer = this.#takeover?.participants.find((participant) => participant.link === link)?.offers.get(id)
     if (this.availabilityOf(id) !== 'fetching' || offer === undefined) return
     const shard = this.#table.open(id)
-    if (!this.#lacks(shard, offer) || !theirs.isAt(offer) || theirs.view !== offer.view) return // it answers an earlier takeover
-    this.#table.replace(shard, this.merge(shard, theirs))
+    if (!this.lacks(shard, offer) || !theirs.isAt(offer) || theirs.view !== offer.view) return // it answers an earlier takeover
+    this.#table.replace(shard, this.merge(shard, theirs, link.name))
     this.disk?.onChange(id)
     const takeover = this.#takeover as Takeover
     takeover.fetchingBytes -= offer.bytes
@@ -246,12 +237,20 @@ export class Primary {
 
   /**
    * Returns the copy that replaces this node's copy of a shard, given that `theirs` has changes that this node lacks.
+   * @param member - The member that has had `theirs`.
    */
-  merge(shard: Shard, theirs: ShardCopy): ShardCopy {
-    if (this.#owner.isOrdered() || theirs.covers(shard.copy)) return theirs
+  merge(shard: Shard, theirs: ShardCopy, member: string): ShardCopy {
+    if (this.#owner.isOrdered() || theirs.lineage.includes(shard.copy.lastWrite)) return theirs
     const next = this.nextStamp(shard)
     const dot = { writer: next.writer, version: Math.max(next.version, theirs.version + 1) }
-    return shard.copy.merged(theirs, dot, (...entries) => this.#owner.resolve(dot, ...entries))
+    const { copy, hasLostKeys } = mergeDiverged(shard.copy, theirs, dot)
+    if (hasLostKeys) this.#owner.onDiverged(member)
+    return copy
+  }
+
+  /** Returns whether another copy of a shard has changes that this node's copy lacks. */
+  lacks({ copy }: Shard, offer: Offer): boolean {
+    return this.#owner.isOrdered() ? isNewer(offer, copy) : lacks(copy, offer)
   }
 
   /** Calls {@link prepare} for every shard that a client's request has not already caused to be prepared. */
@@ -303,10 +302,6 @@ export class Primary {
     return shard.state === 'serving' && shard.preparedIn > this.#resignedIn
   }
 
-  #lacks({ copy }: Shard, offer: Stamp): boolean {
-    return this.#owner.isOrdered() ? isNewer(offer, copy) : !copy.covers(offer)
-  }
-
   #fetch(shard: Shard, takeover: Takeover): void {
     const { id, copy } = shard
     const equal: Link[] = []
@@ -314,7 +309,7 @@ export class Primary {
     for (const { link, offers } of takeover.participants) {
       const offer = offers.get(id)
       if (offer === undefined) continue
-      if (this.#lacks(shard, offer) && (newest === undefined || isNewer(offer, newest.offer))) newest = { link, offer }
+      if (this.lacks(shard, offer) && (newest === undefined || isNewer(offer, newest.offer))) newest = { link, offer }
       if (offer.view === copy.view && copy.isAt(offer)) equal.push(link)
     }
     if (newest !== undefined) {
@@ -359,7 +354,7 @@ export class Primary {
   #mark(shard: Shard, onCommit?: OnCommit): void {
     const view = shard.state === 'serving' ? shard.preparedIn : shard.copy.view
     const { writer, version } = shard.latest
-    this.write(shard, { view, writer, version, entries: [], result: undefined }, onCommit)
+    this.write(shard, { view, writer, version, kind: 'mark', entries: [] }, onCommit)
   }
 
   /**

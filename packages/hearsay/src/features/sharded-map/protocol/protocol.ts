@@ -4,8 +4,6 @@ import { PIECES, type Pieces } from './rope.ts'
 
 /** The tags of the replication messages. */
 export const REPLICATION_TAGS = { batch: 0 } as const
-/** The pools that a backup cannot make room in by itself, so that the owner must stop filling them. */
-export const FULL_POOLS = { kept: 1, counts: 2 } as const
 /**
  * The kinds of message on a link. A `probe` asks the receiver for a reply. That reply is a `resend` if the receiver has
  * missed earlier batches. A `lazy` batch may be acknowledged late, because its writes have already been answered.
@@ -38,11 +36,9 @@ export interface ReplicationBatch {
   readonly header: BatchHeader
   /** The map's clock, in microseconds. */
   readonly time: number
-  /** The sum of the {@link FULL_POOLS} for which the sender has reached its limit on memory. */
-  readonly fullPools: number
+  /** Whether the sender has no room for further entries that it cannot evict. */
+  readonly isFull: boolean
   readonly hasDiskFailed: boolean
-  /** For how long deletions must leave tombstones. */
-  readonly tombstoneMinutes: number
   readonly records: Pieces
 }
 
@@ -53,10 +49,12 @@ export const REPLICATION_EVENTS = [
   'awaiting',
   'rejected',
   'overfull',
-  'evicted',
+  'evicted-session',
+  'evicted-count',
+  'nearly-full',
   'failover',
   'foreign',
-  'failed',
+  'diverged',
   'loss',
   'gave-up',
 ] as const
@@ -73,13 +71,15 @@ type ReplicationChange =
    * - `overfull`: a batch was dropped, because this node has no memory for it.
    * - `failover`: this node must give up its keys because of its disk, or may take keys again.
    * - `foreign`: the data directory has keys of another cluster. The map must be closed, so that they stay there.
-   * - `evicted`: this node has evicted an entry that a client had read.
+   * - `evicted-session`, `evicted-count`: this node has evicted a session in use, or a limiter's count.
+   * - `nearly-full`: the entries that a user would miss have come to fill most of the budget.
    */
   | {
-      readonly type: 'send-due' | 'progress' | 'awaiting' | 'rejected' | 'overfull' | 'evicted' | 'failover' | 'foreign'
+      readonly type: 'send-due' | 'progress' | 'awaiting' | 'rejected' | 'overfull' | 'failover' | 'foreign'
     }
-  /** A member that has copies of shards has failed, instead of leaving gracefully. */
-  | { readonly type: 'failed'; readonly name: string; readonly instance: number }
+  | { readonly type: 'evicted-session' | 'evicted-count' | 'nearly-full' }
+  /** This node has dropped the keys of a shard, because a member's copy of it was changed apart from this node's. */
+  | { readonly type: 'diverged'; readonly member: string }
   /** Some keys were only on these members, which are gone. */
   | { readonly type: 'loss'; readonly members: readonly string[] }
   /** After a stop of all members, the map starts without the disks of these. */
@@ -91,7 +91,7 @@ export const REPLICATION_PROTOCOL: Protocol<ReplicationBatch, ReplicationEvent> 
   id: 49,
   bypassesQuarantine: true,
   excludesVisitors: true,
-  version: 2,
+  version: 3,
   tags: REPLICATION_TAGS,
   codecs: {
     [REPLICATION_TAGS.batch]: record({
@@ -106,9 +106,8 @@ export const REPLICATION_PROTOCOL: Protocol<ReplicationBatch, ReplicationEvent> 
         committed: UINT,
       }),
       time: UINT,
-      fullPools: UINT,
+      isFull: FLAG,
       hasDiskFailed: FLAG,
-      tombstoneMinutes: UINT,
       records: PIECES,
     }),
   },

@@ -3,20 +3,19 @@ import type { Ballot } from '../../../core/ports.ts'
 import { History } from './history.ts'
 import {
   type Change,
-  type Clock,
   type Dot,
+  RESULT_MS,
   readChange,
   readDot,
-  readKey,
   readStamp,
-  RESULT_MS,
-  ShardCopy,
   type SlotState,
   type Stamp,
   writeChange,
   writeDot,
   writeStamp,
-} from './shard-copy.ts'
+} from './change.ts'
+import { type Clock, readKey } from './entry.ts'
+import { ShardCopy } from './shard-copy.ts'
 import { SHARD_COUNT } from './shards.ts'
 import { type Replica, readReplica, writeReplica } from './view.ts'
 import { TUNING } from './work.ts'
@@ -40,17 +39,19 @@ export interface Proposal extends Ballot {
 /** Describes a member's copy of a shard. */
 export interface Offer extends Stamp {
   readonly bytes: number
+  /** See `Lineage.lastWrite`. */
+  readonly lastWrite: Dot
 }
 
 /**
- * An entry that a member has chosen for eviction. `version` and `use` come from that member's copy, so that the owner
+ * An entry that a member has chosen for eviction. `version` and `uses` come from that member's copy, so that the owner
  * can tell whether the member has missed a write or a read.
  */
 export interface Victim {
   readonly shard: number
   readonly key: string
   readonly version: number
-  readonly use: number
+  readonly uses: number
 }
 
 /** A record on a link. Records arrive once and in order, and refer to the sender's latest proposal. */
@@ -107,9 +108,10 @@ export function writeRecord(into: ByteWriter, record: LinkRecord, now: number): 
   else if (record.type === 'offer') {
     writeStamp(into, record.offer)
     into.integer(record.offer.bytes)
+    writeDot(into, record.offer.lastWrite)
   } else if (record.type === 'slot')
     for (const number of [record.slot, record.sequence, record.ttlMs]) into.integer(number)
-  else if (record.type === 'evict') for (const number of [record.version, record.use]) into.integer(number)
+  else if (record.type === 'evict') for (const number of [record.version, record.uses]) into.integer(number)
   else if ('copy' in record) record.copy.write(into, now)
 }
 
@@ -150,10 +152,11 @@ export function readRecord(from: ByteReader, clock: Clock): LinkRecord {
   if (type === 'change') return { type, shard, base: readDot(from, clock), change: readChange(from, clock) }
   if (type === 'used') return { type, shard, key: readKey(from) }
   if (type === 'evict')
-    return { type, shard, key: readKey(from), version: from.integer('a version'), use: from.integer('a use') }
+    return { type, shard, key: readKey(from), version: from.integer('a version'), uses: from.integer('the uses') }
   if (type === 'offer') {
     const { view, writer, version } = readStamp(from, clock)
-    return { type, shard, offer: { view, writer, version, bytes: from.integer('a size', 0, 0xffff_ffff) } }
+    const bytes = from.integer('a size', 0, 0xffff_ffff)
+    return { type, shard, offer: { view, writer, version, bytes, lastWrite: readDot(from, clock) } }
   }
   return type === 'copy' || type === 'fetched' ? { type, shard, copy: ShardCopy.read(from, clock) } : { type, shard }
 }

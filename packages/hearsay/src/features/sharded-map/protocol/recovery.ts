@@ -2,7 +2,6 @@ import { OUTAGE_MS } from '../../../core/outage.ts'
 import { awaitedIn, type Outage, type Outages } from './history.ts'
 import { LossReports } from './loss-reports.ts'
 import type { ReplicaContext } from './replica-context.ts'
-import { TOMBSTONE_MS, type Tombstones } from './tombstones.ts'
 import type { View, ViewMember } from './view.ts'
 import type { ViewChange } from './view-change.ts'
 import { until, type Work } from './work.ts'
@@ -10,11 +9,13 @@ import { until, type Work } from './work.ts'
 /** The ticks between two searches of the data directory: while a view change waits, while a shard does, and afterward. */
 const SEARCH_TICKS = { waiting: 2, unavailable: 10, later: 60 } as const
 
-type RecoveringReplica = Omit<ReplicaContext, 'local' | 'primary' | 'drop'> & { readonly tombstones: Tombstones }
+type RecoveringReplica = Omit<ReplicaContext, 'local' | 'primary' | 'drop'>
 
 /** Waits for the missing members that may have the only copies of some keys, and looks for their disks. */
 export class Recovery {
   awaited: readonly ViewMember[] = []
+  /** The number of the view whose missing members this node has last gone on without, or 0. */
+  givenUpView = 0
   readonly losses: LossReports
   readonly #replica: RecoveringReplica
   /** The time at which this node began to wait for members that are down, and whose disks may have newer copies. */
@@ -99,7 +100,7 @@ export class Recovery {
    * without them, it has no deadline.
    */
   *awaitDisks({ present }: ViewChange, view: View, outages: Outages): Work<Outages> {
-    const { env, ownership, owner, history, status, tombstones } = this.#replica
+    const { env, ownership, owner, history, status } = this.#replica
     const isColdStart = !history.isUnbrokenIn(view)
     const away = yield* outages.findAwaited()
     const isInDoubt = !this.#replica.isOrdered && (isColdStart || status.state === 'outdated')
@@ -148,10 +149,6 @@ export class Recovery {
       yield 0 // that has abandoned this view change
     }
     this.#waitingSince = undefined
-    // Make deletions leave tombstones, because a stopped member may return with deleted keys on its disk. The same
-    // applies if the history is empty, because the members then cannot know whether such a disk exists.
-    const mayReturn = away.some((one) => one.view.hasDisks && !history.hasCollected(one.view))
-    if (mayBeOutdated || mayReturn || (view.hasDisks && history.latest === 0)) tombstones.keep(TOMBSTONE_MS)
     // If a member has returned under the same name but without its stored copy, that copy is lost. A machine that is
     // present decides that by its own search, because an exiting process may still have the copy open.
     const isPresent = ({ machine }: ViewMember): boolean =>
@@ -166,8 +163,11 @@ export class Recovery {
    * may still return with keys.
    */
   *report(outages: Outages): ReturnType<Outages['findAwaited']> {
-    this.losses.onViewChange(yield* outages.findLost())
+    const lost = yield* outages.findLost()
+    this.losses.onViewChange(lost)
     const awaited = yield* outages.findAwaited()
+    const numbers = [...lost, ...awaited].map(({ view }) => view.number)
+    if (numbers.length > 0) this.givenUpView = Math.min(...numbers)
     this.setAwaited([...new Map(awaited.flatMap(awaitedIn).map((member) => [member.id, member])).values()])
     this.#outages = awaited
     for (const member of this.awaited) if (this.hasClosed(member)) this.onExited(member.id)

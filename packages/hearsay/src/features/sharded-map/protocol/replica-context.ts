@@ -1,10 +1,10 @@
 import type { Env, PeerId } from '../../../core/env.ts'
 import type { ShardOwnership, ViewRegister } from '../../../core/ports.ts'
 import type { AccountOwner } from './budget.ts'
-import type { Disk } from './disk.ts'
+import type { Disk, DiskOwner } from './disk.ts'
 import type { History } from './history.ts'
 import type { Link } from './link.ts'
-import type { Primary, PrimaryOwner } from './primary.ts'
+import type { Primary } from './primary.ts'
 import type { ReplicationBatch, ReplicationEvent } from './protocol.ts'
 import type { ReplicaStatus } from './replica-status.ts'
 import type { Shard, ShardTable } from './shard-table.ts'
@@ -14,7 +14,7 @@ import type { ViewChange } from './view-change.ts'
 /** The services that `Replication` needs from its plugin. */
 export interface ReplicationOwner
   extends Pick<Replica, 'host' | 'backups'>,
-    Pick<PrimaryOwner, 'resolve'>,
+    Pick<DiskOwner, 'readOlder'>,
     AccountOwner {
   readonly instance: number
   wallClock(): number
@@ -36,7 +36,7 @@ export interface ReplicationOwner
 }
 
 /** The events that carry nothing but the map's ring. */
-export type PlainEvent = Exclude<ReplicationEvent['type'], 'failed' | 'loss' | 'gave-up'>
+export type PlainEvent = Exclude<ReplicationEvent['type'], 'diverged' | 'loss' | 'gave-up'>
 
 /** What `Replication` shares with the parts of the protocol. */
 export interface ReplicaContext {
@@ -46,7 +46,7 @@ export interface ReplicaContext {
   readonly self: Replica
   /**
    * Whether the voters have put the map's views in one order, so that the newest copy of a shard has every acknowledged
-   * write. Otherwise copies can diverge, and are merged. That includes the first view of a map that was stored without a
+   * write. Otherwise copies can diverge. That includes the first view of a map that was stored without a
    * quorum.
    */
   readonly isOrdered: boolean

@@ -2,7 +2,8 @@ import type { Account } from './budget.ts'
 import type { Eviction } from './eviction.ts'
 import type { Link, WriteMode } from './link.ts'
 import type { Availability } from './primary.ts'
-import type { Change, Entry, Stamp } from './shard-copy.ts'
+import type { Change, Stamp } from './change.ts'
+import type { Entry } from './entry.ts'
 import type { OnCommit, Shard, ShardTable } from './shard-table.ts'
 import type { View, ViewMember } from './view.ts'
 
@@ -18,16 +19,16 @@ export interface LocalShard
     | 'hasPending'
     | 'isCommitted'
     | 'afterPending'
-    | 'lastWrite'
+    | 'hasRemoved'
   > {
   readonly copy: Readonly<
     Pick<
       Shard['copy'],
-      'entries' | 'bytes' | 'size' | 'tombstones' | 'nextExpiry' | 'origin' | 'mayHaveSeen' | 'deletions' | 'expiries'
+      'entries' | 'bytes' | 'size' | 'tombstones' | 'nextExpiry' | 'origin' | 'hasRemoved' | 'hasForgottenChange'
     >
   >
   /** On the owner: the other members that have a copy. */
-  readonly backups: readonly Readonly<Pick<Link, 'name' | 'fullPools' | 'backlog' | 'isClosed'>>[]
+  readonly backups: readonly Readonly<Pick<Link, 'name' | 'isFull' | 'backlog' | 'isClosed'>>[]
 }
 
 /**
@@ -37,7 +38,7 @@ export interface LocalShard
 export interface ReplicatedShards {
   /** The copies of shards that this node has, as their owner or as a backup. */
   readonly local: Iterable<LocalShard, undefined> &
-    Readonly<Pick<ShardTable, 'bytes' | 'countBytes' | 'keys' | 'tombstones' | 'forgottenUntil' | 'resultOf'>> & {
+    Readonly<Pick<ShardTable, 'bytes' | 'keys' | 'tombstones' | 'forgottenUntil' | 'resultOf'>> & {
       get(id: number): LocalShard | undefined
     }
   /** The number of this node's writes that are not on all holders yet, and the memory that they will add. */
@@ -50,11 +51,9 @@ export interface ReplicatedShards {
   readonly hasUnavailable: boolean
   /** Whether they have been unavailable for so long that their operations fail instead of waiting. */
   readonly isOverdue: boolean
-  /** Whether a member has failed lately, and so may be serving on the other side of a partition. */
-  readonly mayBeSplit: boolean
   /** The map's clock, in microseconds. */
   readonly time: number
-  readonly account: Pick<Account, 'maxBytes' | 'maxTombstones' | 'exceeds'>
+  readonly account: Pick<Account, 'maxBytes' | 'usedBytes' | 'maxTombstones' | 'exceeds'>
   readonly eviction: Pick<Eviction, 'counts' | 'limitTombstones'>
   availabilityOf(id: number): Availability
   /** Returns the name of a shard's holder whose disk has failed, unless another host is about to take its keys over. */
@@ -92,6 +91,6 @@ export interface ReplicatedShards {
   nextStamp(shard: LocalShard): Stamp
   /** Changes an open shard on all of its holders. */
   write(shard: LocalShard, change: Change, onCommit?: OnCommit, mode?: WriteMode): void
-  /** Removes keys from an open shard, without leaving tombstones. */
-  remove(shard: LocalShard, keys: readonly string[]): void
+  /** Removes expired or evicted entries from an open shard. */
+  remove(shard: LocalShard, keys: readonly string[], mode?: WriteMode): void
 }

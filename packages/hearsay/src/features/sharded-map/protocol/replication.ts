@@ -13,7 +13,6 @@ import { type Availability, Primary } from './primary.ts'
 import {
   BATCH_KINDS,
   type BatchHeader,
-  FULL_POOLS,
   REPLICATION_TAGS,
   type ReplicationBatch,
   type ReplicationEvent,
@@ -24,10 +23,12 @@ import type { PlainEvent, ReplicaContext, ReplicationOwner } from './replica-con
 import { ReplicaStatus } from './replica-status.ts'
 import type { ReplicatedShards } from './replicated-shards.ts'
 import { join, type Pieces } from './rope.ts'
-import { type Change, type Entry, isNewer, MAX_TIME_US, type ShardCopy, type Stamp } from './shard-copy.ts'
+import { type Change, MAX_TIME_US, type Stamp } from './change.ts'
+import { type Entry, SEGMENTS } from './entry.ts'
+import type { ShardCopy } from './shard-copy.ts'
 import { type OnCommit, type Shard, ShardTable } from './shard-table.ts'
 import { removeExpired } from './sweep.ts'
-import { Tombstones } from './tombstones.ts'
+import { afterCleanup } from './tombstones.ts'
 import { isSameHost, type Replica, type View, type ViewMember } from './view.ts'
 import type { ViewChange } from './view-change.ts'
 import { ViewChanger } from './view-changer.ts'
@@ -54,7 +55,13 @@ const SHRINK = { graceMs: 300_000, stepMs: 100 } as const
  * Multiples of the memory budget. In the middle of a handover or a load, a member starts to evict at `shedFrom`, and
  * stops at `shedTo`. Beyond `fatal`, it accepts no entries from other members, because the process would not survive.
  */
-const CEILINGS = { shedTo: 2, shedFrom: 3, fatal: 4 } as const
+const CEILINGS = {
+  shedTo: { ofMaxBytes: 2, ofBudget: 1.5 },
+  shedFrom: { ofMaxBytes: 3, ofBudget: 1.8 },
+  fatal: { ofMaxBytes: 4, ofBudget: 2.4 },
+} as const
+/** A map is nearly full from this share of its budget, and until it has shrunk below the second. */
+const NEARLY_FULL = { from: 0.8, until: 0.75 } as const
 /** A member that has kept this node waiting for this many ticks may be unreachable. */
 const STALLED_TICKS = 25
 /** Another member's clock is ignored if it is more than this far ahead of this node's: a year, in microseconds. */
@@ -78,18 +85,18 @@ export class Replication implements ReplicatedShards, ReplicaContext {
   readonly history: History = new History()
   readonly status: Readonly<ReplicaStatus> = new ReplicaStatus()
   readonly recovery: Recovery = new Recovery(this)
-  readonly tombstones: Tombstones = new Tombstones(this)
   readonly viewChanger: ViewChanger
   self: Replica
   disk: Disk | undefined
   isClosed = false
+  #wasNearlyFull = false
   readonly #nextId: () => number
   readonly #linkOwner: LinkOwner
   readonly #timers = new Map<number, TimerId>()
   readonly #maxClockOffsetUs: number
   /**
-   * The map's clock minus this member's clock. All members adopt the clock that is furthest ahead. The map's clock
-   * decides which write is later when the sides of a partition merge.
+   * The map's clock minus this member's clock. All members adopt the clock that is furthest ahead. The map's clock gives
+   * the versions of the writes.
    */
   #clockOffsetUs: number
   #sweep: Work | undefined
@@ -100,7 +107,7 @@ export class Replication implements ReplicatedShards, ReplicaContext {
   /** The memory that was left after the last shedding. It is high if the entries cannot be evicted. */
   #bytesAfterShed = 0
   #mustShed = false
-  #fullPools = 0
+  #isFull = false
   #hadDiskFailed = false
   #isFlushDue = false
 
@@ -142,19 +149,21 @@ export class Replication implements ReplicatedShards, ReplicaContext {
       isOrdered: () => this.isOrdered,
       random,
       time: () => this.time,
-      resolve: (...conflict) => owner.resolve(...conflict),
+      onDiverged: (member) => env.emit({ type: 'diverged', ring: ownership.ring, member }),
       onProgress: () => this.emit('progress'),
     })
     this.account = new Account(accounts, this.local, owner, (growth) => this.eviction.onPressure(growth))
     this.eviction = new Eviction(this.local, {
       account: this.account,
-      isCache: () => owner.isCache(),
       elapsed,
       open: (id) => this.open(id),
       remove: (shard, keys) => this.remove(shard, keys),
       holdersOf: (id) => this.#linksTo(this.view?.holdersOf(id) ?? []),
       ownerOf: (id) => [...this.links.values()].find(({ name }) => name === ownership.placement.owner(id)?.name),
-      onUsedEvicted: () => this.emit('evicted'),
+      onEvicted: (segment) => {
+        if (segment === SEGMENTS.sessions) this.emit('evicted-session')
+        if (segment === SEGMENTS.counts) this.emit('evicted-count')
+      },
     })
     this.failover = new DiskFailover({
       canFailOver: () => this.canFailOver(),
@@ -235,8 +244,11 @@ export class Replication implements ReplicatedShards, ReplicaContext {
     return [...this.links.values()].filter(isSick).map(({ name }) => name)
   }
 
-  get mayBeSplit(): boolean {
-    return this.tombstones.mayBeSplit
+  /** Whether the entries that a user would miss fill most of the budget. */
+  get isNearlyFull(): boolean {
+    const { account } = this
+    const share = this.#wasNearlyFull ? NEARLY_FULL.until : NEARLY_FULL.from
+    return !account.fits(0, share) && account.usedBytes >= share * account.maxBytes
   }
 
   get hasUnavailable(): boolean {
@@ -261,11 +273,6 @@ export class Replication implements ReplicatedShards, ReplicaContext {
 
   get time(): number {
     return Math.floor(1000 * this.owner.elapsed() + this.#clockOffsetUs)
-  }
-
-  /** Makes all members' deletions leave tombstones for some time. */
-  keepTombstones(forMs: number): void {
-    this.tombstones.keep(forMs)
   }
 
   availabilityOf(id: number): Availability {
@@ -326,7 +333,7 @@ export class Replication implements ReplicatedShards, ReplicaContext {
   }
 
   onRead(id: number, key: string): void {
-    if (this.local.get(id)?.get(key)?.isEvictable !== true) return
+    if (this.local.get(id)?.get(key)?.tracksReads !== true) return
     const isFirst = this.#markUsed({ type: 'used', shard: id, key })
     if (this.isAlone) return
     this.eviction.onRead(id, key, isFirst)
@@ -343,12 +350,24 @@ export class Replication implements ReplicatedShards, ReplicaContext {
   }
 
   write(shard: Shard, change: Change, onCommit?: OnCommit, mode?: WriteMode): void {
-    this.primary.write(shard, this.tombstones.addTo(change), onCommit, mode)
-    if (this.local.growth > 0) this.eviction.makeRoom() // without backups or a disk, no flush follows
+    const mayHaveRival = shard.latest.version === 0 && !this.isOrdered
+    const startsAfter = mayHaveRival ? this.recovery.givenUpView : 0
+    this.primary.write(shard, startsAfter > 0 ? { ...change, startsAfter } : change, onCommit, mode)
+    if (this.local.growth > 0) this.#onGrowth() // without backups or a disk, no flush follows
   }
 
-  remove(shard: Shard, keys: readonly string[]): void {
-    this.write(shard, { ...this.nextStamp(shard), entries: keys.map((key) => [key, undefined]), result: undefined })
+  remove(shard: Shard, keys: readonly string[], mode?: WriteMode): void {
+    const { view, writer, version } = this.nextStamp(shard)
+    const now = this.owner.elapsed()
+    const entries = keys.map((key) => [key, afterCleanup(shard.get(key), version, now)] as const)
+    this.write(shard, { view, writer, version, kind: 'cleanup', entries }, undefined, mode)
+  }
+
+  #onGrowth(): void {
+    this.eviction.makeRoom()
+    const { isNearlyFull } = this
+    if (isNearlyFull && !this.#wasNearlyFull) this.emit('nearly-full')
+    this.#wasNearlyFull = isNearlyFull
   }
 
   /**
@@ -424,11 +443,8 @@ export class Replication implements ReplicatedShards, ReplicaContext {
     if (this.#timers.has(TIMERS.sweep)) this.local.expireAt(0) // this node may now own keys that are about to expire
     const instances = new Set(members.map(({ instance }) => instance))
     for (const link of this.links.values()) {
-      const { name, instance } = link
-      if (instances.has(instance) && !link.isBlocked) continue
-      this.#closeLink(link) // a blocked link starts again, because the new view may need less memory
-      if (this.ownership.hasFailed(instance))
-        this.env.emit({ type: 'failed', ring: this.ownership.ring, name, instance })
+      // A blocked link starts again, because the new view may need less memory.
+      if (!instances.has(link.instance) || link.isBlocked) this.#closeLink(link)
     }
     for (const { peer, instance, candidate: member } of members)
       if (!this.links.has(peer)) this.#openLink({ peer, instance, name: member.name })
@@ -462,7 +478,7 @@ export class Replication implements ReplicatedShards, ReplicaContext {
    */
   attach(copy: StoredCopy, directory: Directory): void {
     const clocks = { wallClock: () => this.owner.wallClock(), time: () => this.time }
-    const owner = { ...this.#linkOwner, ...clocks, id: this.self.id }
+    const owner = { ...this.#linkOwner, ...clocks, id: this.self.id, readOlder: this.owner.readOlder }
     this.disk = this.primary.disk = new Disk(copy, directory, this.local, owner)
     this.self = { ...this.self, group: directory.group(), hasDisk: true }
     this.#followQuorum()
@@ -498,14 +514,13 @@ export class Replication implements ReplicatedShards, ReplicaContext {
 
   /** Merges a stored copy into the table. Returns whether that has changed anything. */
   #restore(id: number, copy: ShardCopy): boolean {
-    const own = this.local.get(id)?.copy
-    if (own === undefined ? copy.version === 0 : this.isOrdered ? !isNewer(copy, own) : own.covers(copy)) return false
+    const own = this.local.get(id)
+    if (own === undefined ? copy.version === 0 : !this.primary.lacks(own, copy)) return false
     const shard = this.local.open(id)
     if (!this.isOrdered) copy.view = 0
     this.status.onLoaded()
     this.adoptTime(copy.version)
-    copy.addGap(this.time)
-    this.local.replace(shard, this.primary.merge(shard, copy))
+    this.local.replace(shard, this.primary.merge(shard, copy, this.ownership.self.name))
     shard.receivedIn = this.change.number
     this.primary.demote(shard)
     return true
@@ -517,7 +532,7 @@ export class Replication implements ReplicatedShards, ReplicaContext {
   }
 
   onBatch(peer: PeerId, batch: ReplicationBatch): void {
-    const { header, records: bytes, time, fullPools, hasDiskFailed, tombstoneMinutes } = batch
+    const { header, records: bytes, time, isFull, hasDiskFailed } = batch
     let link = this.links.get(peer)
     if (link === undefined || header.from < link.remoteId) return
     if (link.remoteId === 0 && header.to !== 0 && header.to !== link.id) return link.notify()
@@ -537,9 +552,8 @@ export class Replication implements ReplicatedShards, ReplicaContext {
     if (isNext) link.isBlocked = this.#isOverfull && records.some(addsEntries)
     if (isNext && link.isBlocked) return this.emit('overfull')
     this.adoptTime(time)
-    this.tombstones.adopt(tombstoneMinutes)
     link.remoteId = header.from
-    link.fullPools = fullPools
+    link.isFull = isFull
     link.hasDiskFailed = hasDiskFailed
     link.onHeader(header)
     if (header.kind !== BATCH_KINDS.lazy || link.backlog > 0 || this.change.phase !== 'settled') this.wake()
@@ -572,9 +586,9 @@ export class Replication implements ReplicatedShards, ReplicaContext {
     for (const link of this.links.values()) this.#sendWanted(link) // first, because a request may wait for those
     if (work !== undefined && !this.#timers.has(TIMERS.step))
       if (advance(work, () => work === viewChanger.work) || work !== viewChanger.work) this.#setTimer(TIMERS.step, 0)
-    if (this.local.growth > 0) this.eviction.makeRoom()
+    if (this.local.growth > 0) this.#onGrowth()
     this.disk?.flush()
-    const fullPools = this.#fullPools
+    const wasFull = this.#isFull
     const hadDiskFailed = this.#hadDiskFailed
     this.#hadDiskFailed = this.hasDiskFailed
     // The owners that are waiting for this node's disk must learn in a new view change that they need not.
@@ -582,10 +596,9 @@ export class Replication implements ReplicatedShards, ReplicaContext {
       this.viewChanger.restart()
     let isActive = this.change.phase !== 'settled' || this.awaited.length > 0
     isActive ||= this.failover.isActive || this.failover.isHung || this.disk?.isWriting === true
-    this.#fullPools =
-      (this.account.exceeds('kept') ? FULL_POOLS.kept : 0) | (this.account.exceeds('counts') ? FULL_POOLS.counts : 0)
+    this.#isFull = this.account.exceeds('kept')
     for (const link of this.links.values()) {
-      if (fullPools !== this.#fullPools || hadDiskFailed !== this.#hadDiskFailed) link.notify()
+      if (wasFull !== this.#isFull || hadDiskFailed !== this.#hadDiskFailed) link.notify()
       link.flush()
       isActive ||= link.isActive
     }
@@ -628,6 +641,7 @@ export class Replication implements ReplicatedShards, ReplicaContext {
 
   #onSettled(): void {
     this.#bytesAfterShed = 0
+    this.#onGrowth()
     this.#clearTimer(TIMERS.shrink)
     if (!this.account.fits()) this.#setTimer(TIMERS.shrink, SHRINK.graceMs)
   }
@@ -738,19 +752,8 @@ export class Replication implements ReplicatedShards, ReplicaContext {
 
   #send(to: PeerId, header: BatchHeader, records: Pieces): void {
     const { ring } = this.ownership
-    const tombstoneMinutes = this.tombstones.minutesLeft
     const { time, hasDiskFailed } = this
-    const fullPools = this.#fullPools
-    const batch = {
-      tag: REPLICATION_TAGS.batch,
-      ring,
-      header,
-      time,
-      fullPools,
-      hasDiskFailed,
-      tombstoneMinutes,
-      records,
-    }
+    const batch = { tag: REPLICATION_TAGS.batch, ring, header, time, isFull: this.#isFull, hasDiskFailed, records }
     this.env.send(to, batch, 'connection')
   }
 
@@ -766,7 +769,7 @@ export class Replication implements ReplicatedShards, ReplicaContext {
   }
 
   #advanceSweep(): void {
-    const isRunning = advance((this.#sweep ??= removeExpired(this, this.tombstones)), () => true)
+    const isRunning = advance((this.#sweep ??= removeExpired(this)), () => true)
     if (isRunning) return this.#setTimer(TIMERS.sweep, 0)
     this.#sweep = undefined
     this.#scheduleSweep()

@@ -84,7 +84,7 @@ export const MAP_PROTOCOL: Protocol<MapMessage, MapEvent> = {
   id: 48,
   bypassesQuarantine: true,
   excludesVisitors: true,
-  version: 1,
+  version: 2,
   tags: MAP_TAGS,
   codecs: {
     [MAP_TAGS.exchange]: record({ requests: list(REQUEST, MAX_ITEMS), replies: list(REPLY, MAX_ITEMS) }),

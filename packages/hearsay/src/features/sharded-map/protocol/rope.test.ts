@@ -1,8 +1,9 @@
 import fc from 'fast-check'
 import { ByteWriter } from 'hearsay-common'
 import { expect, it } from 'vitest'
+import { Entry } from './entry.ts'
+import { labelOf } from './label.ts'
 import { lengthOf, Rope } from './rope.ts'
-import { Entry } from './shard-copy.ts'
 
 it('has the bytes of a plain writer, and refers to each large value without a copy', () => {
   const property = fc.property(fc.array(fc.oneof(fc.nat(100), fc.nat(20_000))), (lengths) => {
@@ -21,7 +22,7 @@ it('has the bytes of a plain writer, and refers to each large value without a co
 it('lets an entry keep a value that fills its message, but no small part of one and none that may change', () => {
   const message = new Uint8Array(100_000)
   const keeps = (value: Uint8Array, isStable: boolean): boolean =>
-    new Entry({ writer: 0, version: 1 }, value, 0, 0, 0, isStable).value === value
+    new Entry({ version: 1, expiresAt: 0, label: labelOf('own'), uses: 0, usedAt: 0 }, value, isStable).value === value
   expect([keeps(message.subarray(50), true), keeps(message.subarray(50_000), true), keeps(message, false)]).toEqual([
     true,
     false,

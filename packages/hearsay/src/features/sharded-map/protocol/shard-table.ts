@@ -1,18 +1,9 @@
 import { invariant } from '../../../core/invariant.ts'
 import type { Link, SentWrite } from './link.ts'
-import {
-  type Change,
-  type Entry,
-  INDEX_BYTES,
-  RESULT_MS,
-  type Result,
-  ShardCopy,
-  sizeOf,
-  type SlotState,
-  type Stamp,
-  USES,
-  withIndex,
-} from './shard-copy.ts'
+import { type Change, RESULT_MS, type Result, type SlotState, type Stamp } from './change.ts'
+import { type Entry, INDEX_BYTES, SEGMENTS, sizeOf, withIndex } from './entry.ts'
+import { endsSession } from './label.ts'
+import { ShardCopy } from './shard-copy.ts'
 
 /** The most results that a member keeps for retries. A client needs one result per concurrent write. */
 const MAX_RESULTS = 1_000_000
@@ -69,7 +60,7 @@ export class Shard {
    * contain writes that a crash can still undo.
    */
   isCommitted = true
-  /** This member's writer id in the version vector. It is reset whenever the copy may lose this member's writes. */
+  /** This member's writer id in the copy's lineage. It is reset whenever the copy may lose this member's writes. */
   writer: number | undefined
   /** The last pending write of each key, and of each client's slot. A single write of one key needs no index. */
   #lastWrites: Map<string | number, Write> | undefined
@@ -91,6 +82,13 @@ export class Shard {
 
   get hasPending(): boolean {
     return this.pending !== undefined
+  }
+
+  /** Whether `ShardCopy.hasRemoved` may be true once all pending writes have committed. */
+  get hasRemoved(): boolean {
+    const removes = ({ change: { kind, entries } }: Write): boolean =>
+      kind === 'clear' || entries.some(([, entry]) => entry === undefined)
+    return this.copy.hasRemoved || this.pending?.some(removes) === true
   }
 
   /** Returns a key's entry as it will be once all pending writes have committed. */
@@ -179,10 +177,8 @@ interface Slot {
 export class ShardTable {
   /** The approximate memory of all entries and their shards, in bytes. */
   bytes = 0
-  /** The parts of `bytes` that removing all evictable entries, all `unused` ones, or all counts would free. */
-  evictableBytes = 0
-  unusedBytes = 0
-  countBytes = 0
+  /** The parts of `bytes`, by `SEGMENTS`. A shard's index counts toward the last of its segments to be evicted. */
+  readonly segmentBytes: number[] = [0, 0, 0, 0, 0, 0]
   /** The memory that writes have added since eviction last ran. */
   growth = 0
   /** The memory that the latest write of an evictable entry has added. */
@@ -210,6 +206,14 @@ export class ShardTable {
   constructor(now: () => number, onExpiring: () => void) {
     this.#now = now
     this.#onExpiring = onExpiring
+  }
+
+  get shardCount(): number {
+    return this.#shards.size
+  }
+
+  get hasEvictable(): boolean {
+    return this.bytes > (this.segmentBytes[SEGMENTS.kept] as number)
   }
 
   /** Asks for a sweep at a time, or soon after it. */
@@ -242,11 +246,12 @@ export class ShardTable {
     const { bytes } = this
     const isCurrent = change.result === undefined || this.#register(shard, change.result)
     for (const [key, entry] of change.entries) {
-      const old = entry?.isTombstone === false ? undefined : copy.get(key)
-      if (old?.isFinal === true) this.forgottenUntil = Math.max(this.forgottenUntil, old.version)
+      const old = entry === undefined ? copy.get(key) : undefined
+      if (old !== undefined && endsSession(old.label.class))
+        this.forgottenUntil = Math.max(this.forgottenUntil, old.version)
     }
     this.#count(shard, -1)
-    copy.apply(change, this.#now(), isCurrent)
+    copy.apply(change, isCurrent)
     this.#count(shard, 1)
     const growth = Math.max(0, this.bytes - bytes)
     this.growth += growth
@@ -257,15 +262,14 @@ export class ShardTable {
   /** Records a read of a key. Returns whether it is the first. */
   markUsed(shard: Shard, key: string): boolean {
     const latest = shard.get(key)
-    if (latest?.isEvictable !== true) return false
-    const isFirst = latest.use === USES.unused
-    const committed = shard.copy.get(key)
-    if (committed?.use === USES.unused) {
+    if (latest?.tracksReads !== true) return false
+    const isFirst = latest.uses === 0
+    if (shard.copy.get(key)?.uses === 0) {
       this.#count(shard, -1)
       shard.copy.markUsed(key)
       this.#count(shard, 1)
     }
-    latest.use = USES.used
+    latest.uses = 1
     latest.usedAt = this.#lastUse = Math.max(this.#now(), this.#lastUse + 1e-3) // a virtual clock can stand still
     return isFirst
   }
@@ -322,20 +326,21 @@ export class ShardTable {
   /** @param hasSweep - Whether a sweep for expired entries is scheduled or running. */
   checkInvariants(hasSweep: boolean): void {
     let bytes = 0
-    let unusedBytes = 0
+    const segmentBytes = this.segmentBytes.map(() => 0)
     let keys = 0
     for (const { copy } of this.#shards.values()) {
       bytes += copy.size > 0 ? INDEX_BYTES : 0
-      unusedBytes += partOf(copy, copy.unusedBytes) - copy.unusedBytes
+      if (copy.size > 0) (segmentBytes[copy.segmentBytes.findLastIndex((part) => part > 0)] as number) += INDEX_BYTES
       for (const [key, entry] of copy.entries) {
         bytes += sizeOf(key, entry)
-        unusedBytes += entry.use === USES.unused ? sizeOf(key, entry) : 0
+        if (!entry.isTombstone) (segmentBytes[entry.segment] as number) += sizeOf(key, entry)
         keys += Number(!entry.isTombstone)
         if (entry.expiresAt < Infinity)
           invariant(hasSweep && copy.nextExpiry <= entry.expiresAt, 'a sweep finds every entry that expires')
       }
     }
-    const areEqual = bytes === this.bytes && unusedBytes === this.unusedBytes && keys === this.keys
+    const hasEqualParts = segmentBytes.every((part, i) => part === this.segmentBytes[i])
+    const areEqual = bytes === this.bytes && hasEqualParts && keys === this.keys
     invariant(areEqual, 'the totals of the copies equal the sums of their entries')
   }
 
@@ -343,9 +348,11 @@ export class ShardTable {
     invariant(this.#shards.get(shard.id) === shard, 'a copy that was dropped never changes')
     const { copy } = shard
     this.bytes += sign * withIndex(0, copy.bytes)
-    this.evictableBytes += sign * partOf(copy, copy.evictableBytes)
-    this.unusedBytes += sign * partOf(copy, copy.unusedBytes)
-    this.countBytes += sign * partOf(copy, copy.countBytes)
+    for (let segment: number = SEGMENTS.kept, later = 0; later < copy.bytes; segment--) {
+      const bytes = copy.segmentBytes[segment] as number
+      ;(this.segmentBytes[segment] as number) += sign * withIndex(later, bytes)
+      later += bytes
+    }
     this.keys += sign * copy.size
     this.tombstones += sign * copy.tombstones
     invariant(this.bytes >= 0 && this.keys >= 0, 'the totals of the copies are never negative')
@@ -381,9 +388,4 @@ export class ShardTable {
     if (at >= 0 && copy.results.length === 1) copy.results = undefined
     else if (at >= 0) copy.results.splice(at, 1)
   }
-}
-
-/** Returns the memory that removing some of a copy's entries would free. Removing all of them also frees the index. */
-function partOf({ bytes }: ShardCopy, entryBytes: number): number {
-  return entryBytes === bytes ? withIndex(0, bytes) : entryBytes
 }

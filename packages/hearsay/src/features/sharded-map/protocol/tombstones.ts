@@ -1,57 +1,31 @@
-import type { ReplicaContext } from './replica-context.ts'
-import type { ReplicatedShards } from './replicated-shards.ts'
-import { type Change, Entry } from './shard-copy.ts'
+/** What a removal leaves of a key. README.md lists the cases. */
+import { Entry } from './entry.ts'
+import { grantsAccess, type Label, labelAfter } from './label.ts'
 
-/** How long a tombstone is kept. It is also how long deletions keep leaving tombstones after a member has failed. */
-export const TOMBSTONE_MS = 3_600_000
-const MINUTE_MS = 60_000
+/** The least time for which the tombstone of a session lasts. Otherwise it lasts as long as the session would have. */
+const SESSION_MS = 3_600_000
+/** The least time for which the tombstone of an imported key lasts: 30 days. */
+const IMPORTED_MS = 30 * 86_400_000
 
-type DeletingReplica = Pick<ReplicaContext, 'owner' | 'change' | 'isOrdered'> &
-  Pick<ReplicatedShards, 'awaited' | 'view'>
+/** The class of the tombstone that a client's deletion leaves of a session. */
+export type Ending = 'logout' | 'cleared'
 
-/** Knows when removals must leave tombstones. README.md lists all cases. */
-export class Tombstones {
-  readonly #replica: DeletingReplica
-  #until = 0
+/** Returns a tombstone that lasts at least until `expiresAt`. */
+export function tombstone(label: Label, version: number, now: number, expiresAt = 0): Entry {
+  const minMs = label.imported === undefined ? SESSION_MS : IMPORTED_MS
+  return new Entry({ version, expiresAt: Math.max(expiresAt, now + minMs), label, uses: 0, usedAt: now }, undefined)
+}
 
-  constructor(replica: DeletingReplica) {
-    this.#replica = replica
-  }
+/** Returns what a client's deletion leaves of an entry. */
+export function afterDeletion(entry: Entry, ending: Ending, version: number, now: number): Entry | undefined {
+  const { label, expiresAt } = entry
+  if (grantsAccess(label.class)) return tombstone(labelAfter(label, ending), version, now, expiresAt)
+  if (label.imported === undefined) return undefined
+  return tombstone(labelAfter(label, ending === 'cleared' ? ending : 'deleted'), version, now)
+}
 
-  get mayBeSplit(): boolean {
-    const { owner, awaited } = this.#replica
-    return owner.elapsed() < this.#until || (awaited.length > 0 && !owner.register)
-  }
-
-  /**
-   * Whether removals must leave tombstones, because a view change among members with disks is in progress. A disk may
-   * still return with a write that was never acknowledged, and that write would bring a removed key back.
-   */
-  get isMerging(): boolean {
-    const { change, view, isOrdered } = this.#replica
-    return change.phase !== 'settled' && view?.hasDisks === true && !isOrdered
-  }
-
-  /** For how long deletions must still leave tombstones, as each batch reports it to the other members. */
-  get minutesLeft(): number {
-    return Math.max(0, Math.floor((this.#until - this.#replica.owner.elapsed()) / MINUTE_MS))
-  }
-
-  /** Adopts another member's {@link minutesLeft}. */
-  adopt(minutes: number): void {
-    this.keep(Math.min(minutes * MINUTE_MS, TOMBSTONE_MS))
-  }
-
-  /** Makes all members' deletions leave tombstones for some time. */
-  keep(forMs: number): void {
-    const { owner } = this.#replica
-    if (owner.register === undefined) this.#until = Math.max(this.#until, owner.elapsed() + forMs)
-  }
-
-  /** Returns the change with a tombstone in place of each removal, if {@link isMerging} calls for that. */
-  addTo(change: Change): Change {
-    if (!this.isMerging) return change
-    const tombstone = new Entry(change, undefined, this.#replica.owner.elapsed())
-    return { ...change, entries: change.entries.map(([key, entry]) => [key, entry ?? tombstone] as const) }
-  }
+/** Returns what an expiry or an eviction leaves of an entry. An import must not bring back the value that it has replaced. */
+export function afterCleanup(entry: Entry | undefined, version: number, now: number): Entry | undefined {
+  const hasReplacedImport = entry?.isTombstone === false && entry.label.imported?.state === 'changed'
+  return hasReplacedImport ? tombstone(labelAfter(entry.label, 'deleted'), version, now) : undefined
 }

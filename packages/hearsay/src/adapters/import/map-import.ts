@@ -1,23 +1,31 @@
-import { badOption, encodeUtf8 } from 'hearsay-common'
-import { BackupEncoder } from '../backup/index.ts'
-import { checkKey } from '../ring/index.ts'
-import { FORMS, IMPORT_MARK, MAP_BACKUP, type MapRecord } from './backup-records.ts'
-import { digestOf } from './protocol/removals.ts'
-import { MAX_COPIED_BYTES, USES } from './protocol/shard-copy.ts'
-import { signInRoleOf } from './sign-ins.ts'
+import { badOption } from 'hearsay-common'
+import { BackupEncoder } from '../../features/backup/index.ts'
+import { checkKey } from '../../features/ring/index.ts'
 import {
-  authKey,
-  CACHE_TTL_MS,
+  countKey,
+  type EntryClass,
+  fitKey,
+  type ImportMark,
+  isSession,
+  labelOf,
+  MAP_BACKUP,
+  MAX_COPIED_BYTES,
+  type MapRecord,
+  usesOf,
+} from '../../features/sharded-map/index.ts'
+import { encodeValue, resolveCodec } from '../../plugin-api/codec.ts'
+import { authClass, authKey } from '../better-auth/stored-form.ts'
+import {
+  classOf,
   GRACE_MS,
-  keyvPrefix,
-  keyvValue,
+  generationFor,
+  METADATA,
+  type StorableSession,
   sessionText,
-  spaceKey,
-  spaceValue,
-  unstoragePrefix,
-} from './stored-forms.ts'
-import { countKey, fitKey } from './stores.ts'
-import { NOTHING } from './wire.ts'
+} from '../express-session/stored-form.ts'
+import { spaceKey, spaceValue } from '../key-value/stored-form.ts'
+import { keyvPrefix, keyvValue } from '../keyv/stored-form.ts'
+import { unstorageClass, unstoragePrefix } from '../unstorage/stored-form.ts'
 
 /** The largest imported value. It leaves room for what a codec adds. */
 const MAX_VALUE_BYTES = MAX_COPIED_BYTES - 16
@@ -56,10 +64,7 @@ export type ImportClock = Pick<DateConstructor, 'now' | 'parse'>
 
 /** What an import has last sent for a key. */
 interface Sent {
-  readonly key: string
-  readonly digest: number
-  readonly expiresAt: number
-  readonly isSession: boolean
+  readonly record: MapRecord
   isSeen: boolean
 }
 
@@ -93,15 +98,8 @@ export class MapImport {
   add(imported: ImportedKey): MapRecord | undefined {
     const record = convert(this.#kind, imported, this.#clock)
     if (this.#sent === undefined) return record
-    const { key, expiresAt } = record
-    const digest = digestOf(record.value)
-    const previous = this.#sent.get(imported.id)
-    if (previous?.digest === digest && !(Math.abs(previous.expiresAt - expiresAt) > JITTER_MS)) {
-      previous.isSeen = true
-      return undefined
-    }
-    this.#sent.set(imported.id, { key, digest, expiresAt, isSession: this.#isSession(record), isSeen: true })
-    return { ...record, previous }
+    this.#sent.set(imported.id, { record: { ...record, value: new Uint8Array(0) }, isSeen: true })
+    return record
   }
 
   /** Returns the ids that were added once, but not since the last call. */
@@ -114,95 +112,77 @@ export class MapImport {
     return ids
   }
 
-  /** Returns the record for a key that is gone. A key that has only expired has none, because the map may have renewed it. */
+  /** Returns the record for a key that is gone. */
   remove(id: string): MapRecord | undefined {
-    const previous = this.#sent?.get(id)
-    const graceMs = this.#kind === 'session' ? GRACE_MS : 0
+    const record = this.#sent?.get(id)?.record
     this.#sent?.delete(id)
-    if (previous === undefined || previous.expiresAt - graceMs < this.#clock.now() + JITTER_MS) return undefined
-    const { key, expiresAt, isSession } = previous
-    const form = isSession ? FORMS.logout : FORMS.deleted
-    return { key, form, value: NOTHING, use: USES.kept, expiresAt, version: 0, origin: 0, previous }
+    if (record === undefined) return undefined
+    const { class: entryClass, imported } = record.label
+    const hasExpired = (imported?.expiresAt ?? 0) < this.#clock.now() + JITTER_MS
+    const isLogout = !hasExpired && (isSession(entryClass) || entryClass === 'credential')
+    return { ...record, label: labelOf(isLogout ? 'logout' : 'deleted', 0, false, imported) }
   }
 
-  /**
-   * Encodes pages of records as the chunks of a backup of the map `name`.
-   * @param source - Names the imported keys, if the pages have all of them. The map then recognizes a repeated import.
-   */
+  /** Encodes pages of records as the chunks of a backup of the map `name`. */
   async *encode(
     name: string,
     pages: AsyncIterable<readonly MapRecord[]> | Iterable<readonly MapRecord[]>,
-    source?: string,
+    _source?: string,
   ): AsyncGenerator<Uint8Array, void> {
     const encoder = new BackupEncoder(MAP_BACKUP)
-    const details = source === undefined ? '' : IMPORT_MARK + digestOf(encodeUtf8(source))
+    const details = { codec: 'structured', kind: 'import' } as const
     yield encoder.header({ name, createdAt: this.#clock.now(), expectedRecords: 0, details })
     for await (const page of pages) yield encoder.page(page)
     yield encoder.trailer()
   }
-
-  #isSession({ key, form, value }: MapRecord): boolean {
-    if (this.#kind !== 'better-auth' && this.#kind !== 'unstorage') return this.#kind === 'session'
-    const text = UTF8.decode(value)
-    return signInRoleOf(key, form === FORMS.json ? JSON.parse(text) : text) === 'session'
-  }
 }
 
-function convert(kind: ImportKind, { prefix, key, value, expiresAt }: ImportedKey, clock: ImportClock): MapRecord {
-  const record = (name: string, form: number, stored: Uint8Array | string, use: number, end = expiresAt): MapRecord => {
-    const bytes = typeof stored === 'string' ? encodeUtf8(stored) : stored
+function convert(kind: ImportKind, { id, prefix, key, value, expiresAt }: ImportedKey, clock: ImportClock): MapRecord {
+  const mark: ImportMark = { source: 0, key: id, expiresAt, state: 'imported' }
+  const record = (name: string, stored: unknown, entryClass: EntryClass, generation = 0): MapRecord => {
+    const bytes = encodeValue(resolveCodec('structured'), stored).slice()
     checkKey(name)
     checkSize(bytes)
-    return { key: name, form, value: bytes, use, expiresAt: end, version: 0, origin: 0 }
+    const label = labelOf(entryClass, generation, false, mark)
+    return { key: name, label, uses: 0, value: bytes, expiresAt, version: 0, origin: 0 }
   }
   checkSize(value)
-  if (kind === 'bytes') return record(prefix + key, FORMS.bytes, value, USES.kept)
+  if (kind === 'bytes') return record(prefix + key, new Uint8Array(value), 'own')
   const text = attempt(() => UTF8.decode(value), 'its value is not UTF-8')
-  // A fixed time, so that such a key does not look changed at each reading.
-  const evictableUntil = expiresAt === Infinity ? CACHE_TTL_MS : expiresAt
-  const count = (name: string): MapRecord =>
-    record(name, FORMS.json, String(Number(text)), expiresAt < Infinity ? USES.count : USES.kept)
-  const item = (fullKey: string): MapRecord => {
-    const name = spaceKey(fullKey)
-    const stored = spaceValue(name, fullKey, text)
-    return stored === text
-      ? record(name, FORMS.text, text, USES.kept)
-      : record(name, FORMS.json, JSON.stringify(stored), USES.kept)
-  }
+  const count = (name: string): MapRecord => ({
+    ...record(name, Number(text), expiresAt < Infinity ? 'count' : 'own'),
+    uses: usesOf({ value: Number(text), isBlocked: false }),
+  })
+  const item = (fullKey: string, entryClass: EntryClass): MapRecord =>
+    record(spaceKey(fullKey), spaceValue(spaceKey(fullKey), fullKey, text), entryClass)
   switch (kind) {
     case 'text':
-      return record(prefix + key, FORMS.text, text, USES.kept)
+      return record(prefix + key, text, 'own')
     case 'json':
-      return record(prefix + key, FORMS.json, JSON.stringify(parseExactly(text)), USES.kept)
+      return record(prefix + key, parseExactly(text), 'own')
     case 'count':
       if (!COUNT.test(text)) throw badOption('its value is not a count')
       return count(countKey(prefix, key))
     case 'unstorage':
-      return item(unstoragePrefix(prefix) + key)
+      return item(unstoragePrefix(prefix) + key, unstorageClass(key, text))
     case 'better-auth':
       // Only the key of a rate limit has a `|`. Other numbers, such as the time of a revocation, must never be evicted.
       return key.includes('|') && COUNT.test(text)
         ? count(spaceKey(prefix + authKey(key)))
-        : item(prefix + authKey(key))
+        : item(prefix + authKey(key), authClass(key, text))
     case 'keyv':
-      return record(keyvPrefix(prefix) + fitKey(key), FORMS.text, keyvValue(key, text) as string, USES.kept)
     case 'cache':
-      return record(
-        keyvPrefix(prefix) + fitKey(key),
-        FORMS.text,
-        keyvValue(key, text) as string,
-        USES.unused,
-        evictableUntil,
-      )
+      return record(keyvPrefix(prefix) + fitKey(key), keyvValue(key, text), kind === 'cache' ? kind : 'own')
     case 'session': {
       const session = attempt(
-        () => JSON.parse(text) as { cookie?: { expires?: string } | null } | null,
+        () => JSON.parse(text) as (StorableSession & { cookie?: { expires?: string } | null }) | null,
         'its value is not JSON',
       )
       if (typeof session?.cookie !== 'object' || session.cookie === null) throw badOption('its value is not a session')
-      const endsAt = (expiresAt === Infinity && clock.parse(session.cookie.expires ?? '')) || evictableUntil
-      const stored = attempt(() => sessionText(fitKey(key), key, session as object), 'its value is not a session')
-      return record(fitKey(key), FORMS.text, stored, USES.used, endsAt + GRACE_MS)
+      const endsAt = (expiresAt === Infinity && clock.parse(session.cookie.expires ?? '')) || expiresAt
+      const generation = attempt(() => generationFor(key, session[METADATA]?.generation), 'its value is not a session')
+      const stored = record(fitKey(key), sessionText(fitKey(key), key, session), classOf(session), generation)
+      return { ...stored, uses: 1, expiresAt: endsAt + GRACE_MS }
     }
   }
 }

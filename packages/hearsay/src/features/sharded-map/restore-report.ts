@@ -1,0 +1,71 @@
+import { HearsayError, plural } from 'hearsay-common'
+import type { ShardedMapRestoreOptions, ShardedMapRestoreResult } from './api.ts'
+import type { MapBackupDetails } from './backup-records.ts'
+import { FULL_ADVICE } from './findings.ts'
+import { OUTCOMES, type Outcome, REASONS } from './restore-wire.ts'
+
+const OVERWRITE = 'mode "overwrite" (--overwrite)'
+const FORCE = 'force (--force)'
+
+/** Counts the outcomes of a restore or an import, and explains what it has left out. */
+export class RestoreReport {
+  readonly #counts = Object.fromEntries(OUTCOMES.map((outcome) => [outcome, 0])) as Record<Outcome, number>
+  readonly #map: string
+  readonly #isImport: boolean
+  readonly #options: ShardedMapRestoreOptions
+
+  constructor(map: string, { kind }: MapBackupDetails, options: ShardedMapRestoreOptions) {
+    this.#map = `sharded map "${map}"`
+    this.#isImport = kind === 'import'
+    this.#options = options
+  }
+
+  add(outcome: Outcome): void {
+    this.#counts[outcome]++
+  }
+
+  /**
+   * An import makes many passes, and so judges their results itself.
+   * @throws {HearsayError} `ERR_STORE_FULL`; `ERR_REFUSED` if some keys need `force`, or if all were left out.
+   */
+  conclude(createdAt: number): ShardedMapRestoreResult {
+    const { added, replaced, rewritten, deleted, unchanged, noted, ...others } = this.#counts
+    const { expired, changed, removed, loggedOut, cleared, uncertain, full } = others
+    const restored = added + replaced + rewritten
+    const superseded = changed + removed + loggedOut + cleared + uncertain
+    const explanation = this.#explain()
+    const done = `${this.#map} ${this.#options.dryRun === true ? 'would restore' : 'has restored'} ${plural(restored, 'key')}`
+    if (full > 0) throw new HearsayError('ERR_STORE_FULL', `${done}, and left out ${explanation}`)
+    const hasFailed = uncertain > 0 || (restored + deleted === 0 && (superseded + expired > 0 || unchanged === 0))
+    if (hasFailed && !this.#isImport) {
+      const present = unchanged === 0 ? '' : `, already has ${unchanged}`
+      const rest = explanation === '' ? 'the backup has only logouts' : `left out ${explanation}`
+      throw new HearsayError('ERR_REFUSED', `${done}${present}, and ${rest}`)
+    }
+    const skipped = superseded + expired + unchanged + noted
+    const leftOut = { expired, changed, removed, loggedOut, cleared, uncertain }
+    return { restored, deleted, skipped, superseded, leftOut, explanation, createdAt }
+  }
+
+  #explain(): string {
+    const overwrites = this.#options.mode === 'overwrite'
+    const both = overwrites ? FORCE : `${OVERWRITE} and ${FORCE}`
+    const forOthers = overwrites ? '' : `${OVERWRITE} adds them, except sessions and one-time codes; `
+    const forSessions = `${both} also adds those, and may undo a logout that the map has forgotten`
+    const reasons: Record<(typeof REASONS)[number], string> = {
+      expired: 'that had expired',
+      changed: overwrites
+        ? 'that had changed, because a session or a one-time code is never replaced'
+        : `that had changed (${OVERWRITE} replaces them, except sessions and one-time codes)`,
+      removed: this.#isImport
+        ? `that the application had deleted${overwrites ? '' : ` (${OVERWRITE} adds them, except sessions)`}`
+        : `that had been deleted or evicted (${forOthers}${overwrites ? `${FORCE} adds them, and may undo a logout that the map has forgotten` : forSessions})`,
+      loggedOut: 'that a logout or the use of a one-time code had ended',
+      cleared: `that clear() had ended (add them with ${this.#isImport ? FORCE : both})`,
+      uncertain: `that may have been lost or deleted, because their shards have removed keys since (${FORCE} adds them, and may undo deletions and logouts)`,
+      full: `for which it has no room (${FULL_ADVICE}; then run this again)`,
+    }
+    const parts = REASONS.filter((reason) => this.#counts[reason] > 0)
+    return parts.map((reason) => `${plural(this.#counts[reason], 'key')} ${reasons[reason]}`).join('; ')
+  }
+}
