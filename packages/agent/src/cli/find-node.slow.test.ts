@@ -1,4 +1,4 @@
-import { chmod, chown, cp, mkdir, mkdtemp, readdir, readFile, rm, stat, symlink, writeFile } from 'node:fs/promises'
+import { chmod, cp, mkdir, mkdtemp, readdir, readFile, rm, stat, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
 import { createNode, type HearsayNode, type NodeOptions } from 'hearsay'
@@ -248,10 +248,12 @@ describe('a directory without a node', () => {
     await expectError(6, 'other users can write to')
   })
 
-  it.runIf(process.geteuid?.() === 0)("is another user's", async () => {
+  it("is another user's", async () => {
     await startApp()
-    await chown(dataDir, 4242, 4242)
-    await expectError(6, `belongs to user 4242: run this command as the user of the application`)
+    const { uid } = await stat(dataDir)
+    const user = vi.spyOn(process as Required<typeof process>, 'geteuid').mockReturnValue(uid + 1)
+    onTestFinished(() => user.mockRestore())
+    await expectError(6, `belongs to user ${uid}: run this command as the user of the application`)
   })
 
   it('names an address that another cluster has, as outside of a container', async () => {

@@ -15,6 +15,8 @@ import { strictKeyRequests } from './strict-key-requests.ts'
 export type * from './key-api.ts'
 export type { NodeKeys } from './node-keys.ts'
 export { signKeyChange } from './authorization.ts'
+export { listKeyringFiles } from './default-keyring.ts'
+export { readKeyringFile } from './keyring-file.ts'
 
 /** The options of `createNode()` that configure {@link keys}. */
 export interface KeysOptions {
