@@ -29,24 +29,30 @@ export const KINDS: Readonly<Record<'store' | 'crdt' | 'yjs', OpenWords>> = {
   },
   async crdt(node, name, durable) {
     const set = node.crdt(name, OrSet, { durable })
-    const saved = (_: unknown): Promise<void> => set.flush()
+    const save = (change: () => unknown): Promise<void> => {
+      change()
+      return set.flush()
+    }
     return {
       ready: (options) => set.ready(options),
       close: (options) => set.close(options),
-      add: (word) => saved(set.value.add(word)),
-      delete: (word) => saved(set.value.delete(word)),
+      add: (word) => save(() => set.value.add(word)),
+      delete: (word) => save(() => set.value.delete(word)),
       read: () => [...set.value.values()].map(String).sort(),
     }
   },
   async yjs(node, name, durable) {
     const document = node.crdt(name, YjsDocument, { durable })
-    const saved = (_: unknown): Promise<void> => document.flush()
+    const save = (change: () => unknown): Promise<void> => {
+      change()
+      return document.flush()
+    }
     const map = () => document.value.doc.getMap('words')
     return {
       ready: (options) => document.ready(options),
       close: (options) => document.close(options),
-      add: (word) => saved(map().set(word, 1)),
-      delete: (word) => saved(map().delete(word)),
+      add: (word) => save(() => map().set(word, 1)),
+      delete: (word) => save(() => map().delete(word)),
       read: () => [...map().keys()].sort(),
     }
   },
@@ -60,7 +66,7 @@ export class Site {
   readonly #open: OpenWords
   readonly #isStrict: boolean
 
-  constructor(open: OpenWords, { seed = 1, isStrict = false } = {}) {
+  constructor(open: OpenWords, { seed = 1, isStrict = false }: { seed?: number; isStrict?: boolean } = {}) {
     this.net = dataNetwork({ seed })
     this.#open = open
     this.#isStrict = isStrict

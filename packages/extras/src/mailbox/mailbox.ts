@@ -287,7 +287,8 @@ export class Mailbox<T = Uint8Array> extends Handle {
   /**
    * Resolves when this node has joined the cluster and caught up with the mailbox. The node has caught up once it has
    * synced with one complete replica. If the node finds no complete replica, it waits until it has heard from every
-   * member that may have a replica.
+   * member that may have a replica. It also gets the messages in the data directories of live members that have the
+   * mailbox closed.
    *
    * @throws {HearsayError} As `ReplicatedStore.ready()`.
    */

@@ -61,9 +61,10 @@ export interface ReplicatedValueOwner<Api> {
  * converge once they have received the same updates.
  *
  * `ready()` first waits for this node to join the cluster. It then resolves once the node has synced with a complete
- * replica, or has heard from every member that may have a replica. If the peers' states cannot be merged, it rejects
- * with `ERR_TOO_LARGE` or `ERR_UNAVAILABLE`. It also rejects with `ERR_UNAVAILABLE` if the value's replicas crashed
- * before sending their state.
+ * replica, or has heard from every member that may have a replica, and has merged the closed copies in the live members'
+ * data directories. If the peers' states cannot be merged, it rejects with `ERR_TOO_LARGE` or `ERR_UNAVAILABLE`. It also
+ * rejects with `ERR_UNAVAILABLE` if the value's replicas crashed before sending their state, or if its only copy is
+ * unreadable.
  *
  * If this is the node's last handle to the value, `close()` waits for a peer to confirm that the peer has merged the
  * whole state.

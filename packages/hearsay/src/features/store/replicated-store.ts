@@ -44,6 +44,9 @@ import { validateAckOptions, validateSet, validateWrites } from './validate-opti
  * the sync and does not return within 30 seconds. So does every further call, until that replica returns, a backup is
  * restored, or you call `node.acceptDataLoss()`. It rejects with `ERR_FILE` after a storage failure.
  *
+ * `ready()` also gets the closed copies in the live members' data directories. It rejects with `ERR_UNAVAILABLE` if the
+ * store's only copy is unreadable.
+ *
  * `close()` waits until a peer confirms that it has all of this node's records.
  *
  * @typeParam T - The type of the values, as determined by the `codec` option.
