@@ -8,11 +8,13 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { AgentClient } from '../../packages/agent/src/cli/agent-client.ts'
 import { ConsulLock } from '../../packages/agent/src/cli/kv/consul-lock.ts'
 import { VERSION } from '../../packages/agent/src/version.ts'
+import { hearsayStorage } from '../../packages/hearsay/src/adapters/better-auth/index.ts'
 import { RateLimitStore } from '../../packages/hearsay/src/adapters/express-rate-limit/index.ts'
 import { SessionStore } from '../../packages/hearsay/src/adapters/express-session/index.ts'
+import type { OpenShardedMap } from '../../packages/hearsay/src/features/sharded-map/index.ts'
 import { crc32 } from '../../packages/hearsay/src/codec/index.ts'
 import * as hearsay from '../../packages/hearsay/src/index.ts'
-import { embeddedStore, shardedMap } from '../../packages/hearsay/src/plugins.ts'
+import { embeddedStore, type ShardedMap, shardedMap } from '../../packages/hearsay/src/plugins.ts'
 import { fingerprint } from '../../packages/hearsay/src/transport/keyring.ts'
 import { parseReplayFile } from '../../packages/lab/src/sim/replay-file.ts'
 import { createDataNode } from '../support/data-node.ts'
@@ -29,6 +31,7 @@ import {
   UNSAFE_STORE,
   WEEK_MS,
 } from './disk.ts'
+import { AUTH_SESSION, COOKIE, fastifySession, MAPS } from './entry-classes.ts'
 import { CLUSTER_KEY, fixtureFolder, readFixture, recordedVersions } from './fixtures.ts'
 import type { Identities } from './identities.ts'
 import { SAMPLE_VALUES } from './values.ts'
@@ -310,3 +313,60 @@ it.for(recordedVersions().filter((version) => version !== '0.6.0'))(
     expect(await new RateLimitStore(map, { prefix: 'login' }).increment('10.0.0.7')).toMatchObject({ totalHits: 2 })
   },
 )
+
+describe.each(recordedVersions())('the entries of %s', (version) => {
+  const isFirst = version === '0.6.0'
+  const expected = {
+    log: 'own 0',
+    last: 'own 0',
+    unread: 'session 0',
+    read: 'session 1',
+    reused: 'session 0',
+    regenerated: 'session 0',
+    empty: 'emptySession 0',
+    'login|10.0.0.7': isFirst ? 'own 0' : 'count 3', // 0.6.0 stored a count like any number
+    'drafts::a': 'own 0',
+    'pages::a': 'cache 0',
+    ...(!isFirst && {
+      'nitro:page': 'cache 0',
+      'better-auth:token': 'credential 0',
+      'better-auth:active-sessions-asha': 'guard 0',
+      'better-auth:verification:reset': 'guard 0',
+      'app:user:session:t': 'credential 0',
+    }),
+  }
+
+  async function expectClasses(open: (name: string) => ShardedMap): Promise<void> {
+    const main = open('main')
+    const pages = await Promise.all(MAPS.map((name) => Array.fromAsync((open(name) as OpenShardedMap<unknown>).scan({}))))
+    const classes = pages.flat(2).map(({ key, label, uses }) => [key, `${label.class} ${uses}`])
+    expect(Object.fromEntries(classes)).toEqual(expected)
+    expect(await main.getEntry('log')).toMatchObject({ value: 'z'.repeat(2000), ttlMs: expect.closeTo(86_400_000, -7) })
+    const sessions = new SessionStore(main)
+    expect(await sessions.get('reused')).toMatchObject({ user: 'again' })
+    await expect(sessions.compareAndSet('regenerated', 'regenerated', fastifySession('x'))).rejects.toThrow('regenerated')
+    await sessions.compareAndSet('regenerated', 'second', fastifySession('third'))
+    await sessions.set('out', { cookie: COOKIE, req: { res: { headersSent: true } } }) // a request from before the logout
+    expect(await sessions.get('out')).toBeNull()
+    if (!isFirst) expect(await hearsayStorage(main).get('token')).toBe(AUTH_SESSION)
+  }
+
+  it('open with their classes, and again after they were stored anew', async () => {
+    const dataDir = unpackDataDir(version, 'classes')
+    const start = () => hearsay.createNode({ dataDir, key: CLUSTER_KEY, plugins: [shardedMap()] })
+    {
+      await using node = await start()
+      await node.shardedMap('main').clear({ prefix: 'none' }) // which writes every shard
+    }
+    expect(readFileSync(join(dataDir, 'version'), 'utf8')).toBe('2\n')
+    await using node = await start()
+    await expectClasses((name) => node.shardedMap(name))
+  })
+
+  it.skipIf(isFirst)('are restored with their classes', async () => {
+    const folder = unpack(version, 'classes-backup')
+    await using node = await hearsay.createNode({ bind: '127.0.0.1:0', plugins: [shardedMap()] })
+    for (const name of MAPS) await node.shardedMap(name).restore(join(folder, `${name}.backup`))
+    await expectClasses((name) => node.shardedMap(name))
+  })
+})

@@ -3,8 +3,11 @@ import { join } from 'node:path'
 import { type Mailbox, mailbox } from 'hearsay-extras'
 import { alertmanager } from 'hearsay-extras/alertmanager'
 import { type Agent, createAgent } from '../../packages/agent/src/index.ts'
+import { hearsayStorage } from '../../packages/hearsay/src/adapters/better-auth/index.ts'
 import { RateLimitStore } from '../../packages/hearsay/src/adapters/express-rate-limit/index.ts'
 import { SessionStore } from '../../packages/hearsay/src/adapters/express-session/index.ts'
+import { KeyvStore } from '../../packages/hearsay/src/adapters/keyv/index.ts'
+import { hearsayDriver } from '../../packages/hearsay/src/adapters/unstorage/index.ts'
 import { createNode, createRevocation, GCounter } from '../../packages/hearsay/src/index.ts'
 import { embeddedStore, shardedMap } from '../../packages/hearsay/src/plugins.ts'
 import { createReplayFile, type ReplayFile, stringifyReplayFile } from '../../packages/lab/src/sim/replay-file.ts'
@@ -12,6 +15,7 @@ import { createDataNode, type DataNode } from '../support/data-node.ts'
 import { silenceData } from '../support/silence-part.ts'
 import { waitUntil } from '../support/wait-until.ts'
 import { CLUSTER_KEY } from './fixtures.ts'
+import { recordClasses } from './entry-classes.ts'
 import type { Identities } from './identities.ts'
 import { SAMPLE_VALUES } from './values.ts'
 
@@ -80,6 +84,7 @@ export async function recordDisk(root: string, identities: Identities): Promise<
   await recordSnapshot(join(root, 'snapshot'))
   await recordMap(join(root, 'map'))
   await recordMapBackup(join(root, 'map-backup'))
+  await recordMapClasses(root)
   await recordReplicas(join(root, 'replicas'))
   await recordSilence(join(root, 'alertmanager'))
   await recordAgent(join(root, 'agent'), identities)
@@ -118,6 +123,12 @@ async function recordNode(folder: string, strict?: Identities['a']): Promise<voi
 async function recordMap(dataDir: string): Promise<void> {
   await using node = await createNode({ dataDir, key: CLUSTER_KEY, plugins: [shardedMap()] })
   await node.shardedMap('sessions').set('asha', { cart: ['tea'] }, { ttlMs: WEEK_MS })
+}
+
+async function recordMapClasses(root: string): Promise<void> {
+  await using node = await createNode({ dataDir: join(root, 'classes'), key: CLUSTER_KEY, plugins: [shardedMap()] })
+  const adapters = { SessionStore, KeyvStore, RateLimitStore, hearsayStorage, hearsayDriver }
+  await recordClasses((name) => node.shardedMap(name), adapters, join(root, 'classes-backup'))
 }
 
 /** Writes the backup of a map with a plain key, a session, a logout and a count. */

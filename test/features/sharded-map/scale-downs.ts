@@ -48,7 +48,7 @@ export async function runScaleDown(seed: number): Promise<[RunOutcome, operation
   const net = virtualNetwork({
     seed,
     latency: pick([0.2, 2], random),
-    plugins: [...mapPlugins(), smallHeap(5 * MAX_BYTES)],
+    plugins: [...mapPlugins(), smallHeap(3 * MAX_BYTES)],
   })
   const disk = new MemoryDisk()
   const problems: string[] = []

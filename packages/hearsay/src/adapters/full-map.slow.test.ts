@@ -141,7 +141,7 @@ it.for([1, 2, 3, 4])('takes a full map from ten members to a few and back, with 
 })
 
 it('reports a map that does not fit after a scale-down, and recovers when members are added', async () => {
-  const { net, members, add } = await start(16, {}, 1, { latency: 0.5, plugins: [smallHeap(1_000_000)] })
+  const { net, members, add } = await start(16, {}, 1, { latency: 0.5, plugins: [smallHeap(600_000)] })
   const [{ map }] = members
   const keys = range(300).map(String)
   await net.settle(Promise.all(keys.map((key) => map.set(key, 'x'.repeat(2500)))))

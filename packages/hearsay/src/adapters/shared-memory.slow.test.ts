@@ -13,7 +13,7 @@ const range = (count: number, prefix = ''): string[] => Array.from({ length: cou
 const sessionOf = (bytes: number) => ({ cookie: { originalMaxAge: 720 * HOUR }, tokens: 'x'.repeat(bytes) })
 
 async function startSite(size: number, dataDir?: string) {
-  const net = virtualNetwork({ latency: 0.5, plugins: [shardedMap(), smallHeap(5 * BUDGET)] })
+  const net = virtualNetwork({ latency: 0.5, plugins: [shardedMap(), smallHeap(3 * BUDGET)] })
   const join = range(size, 'n')
   const nodes = await Promise.all(join.map((name) => net.createNode({ name, join, dataDir })))
   const open = async (name: string, maxBytes?: number): Promise<ShardedMap> => {

@@ -165,7 +165,7 @@ describe('the session store', () => {
     const map = node.shardedMap('sessions')
     const { host } = Reflect.get(map, 'holder').context
     expect(host).toBeInstanceOf(VirtualHost)
-    host.maxHeapBytes = 10_000_000
+    host.maxHeapBytes = 6_000_000
     node.shardedMap('limits')
     const store = new SessionStore(map)
     await net.settle(store.set('id', fresh()).then(() => store.get('id')))
