@@ -321,13 +321,13 @@ describe.each(recordedVersions())('the entries of %s', (version) => {
     last: 'own 0',
     unread: 'session 0',
     read: 'session 1',
-    reused: 'session 0',
     regenerated: 'session 0',
     empty: 'emptySession 0',
     'login|10.0.0.7': isFirst ? 'own 0' : 'count 3', // 0.6.0 stored a count like any number
     'drafts::a': 'own 0',
     'pages::a': 'cache 0',
     ...(!isFirst && {
+      reused: 'session 0', // 0.6.0 refused a session under the id of a logout
       'nitro:page': 'cache 0',
       'better-auth:token': 'credential 0',
       'better-auth:active-sessions-asha': 'guard 0',
@@ -338,13 +338,17 @@ describe.each(recordedVersions())('the entries of %s', (version) => {
 
   async function expectClasses(open: (name: string) => ShardedMap): Promise<void> {
     const main = open('main')
-    const pages = await Promise.all(MAPS.map((name) => Array.fromAsync((open(name) as OpenShardedMap<unknown>).scan({}))))
+    const pages = await Promise.all(
+      MAPS.map((name) => Array.fromAsync((open(name) as OpenShardedMap<unknown>).scan({}))),
+    )
     const classes = pages.flat(2).map(({ key, label, uses }) => [key, `${label.class} ${uses}`])
     expect(Object.fromEntries(classes)).toEqual(expected)
     expect(await main.getEntry('log')).toMatchObject({ value: 'z'.repeat(2000), ttlMs: expect.closeTo(86_400_000, -7) })
     const sessions = new SessionStore(main)
-    expect(await sessions.get('reused')).toMatchObject({ user: 'again' })
-    await expect(sessions.compareAndSet('regenerated', 'regenerated', fastifySession('x'))).rejects.toThrow('regenerated')
+    if (!isFirst) expect(await sessions.get('reused')).toMatchObject({ user: 'again' })
+    await expect(sessions.compareAndSet('regenerated', 'regenerated', fastifySession('x'))).rejects.toThrow(
+      'regenerated',
+    )
     await sessions.compareAndSet('regenerated', 'second', fastifySession('third'))
     await sessions.set('out', { cookie: COOKIE, req: { res: { headersSent: true } } }) // a request from before the logout
     expect(await sessions.get('out')).toBeNull()

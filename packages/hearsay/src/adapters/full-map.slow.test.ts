@@ -111,7 +111,7 @@ describe.each([1, 2, 3])('a full map of sessions on %i servers', (size) => {
     }
     expect((await site.missing(idle)).length).toBeGreaterThan(0.95 * idle.length) // a holder may have had room
     for (const member of members) {
-      expect([member.warnings[0], isReported(member)]).toEqual(['ERR_STORE_FULL', true])
+      expect([member.warnings.slice(0, 2), isReported(member)]).toEqual([['ERR_NEARLY_FULL', 'ERR_STORE_FULL'], true])
       expect(statsOf(member)['bytes']).toBeLessThan(1.25 * MAX_BYTES)
     }
     await net.fastForward(601_000)
@@ -141,7 +141,7 @@ it.for([1, 2, 3, 4])('takes a full map from ten members to a few and back, with 
 })
 
 it('reports a map that does not fit after a scale-down, and recovers when members are added', async () => {
-  const { net, members, add } = await start(16, {}, 1, { latency: 0.5, plugins: [smallHeap(600_000)] })
+  const { net, members, add } = await start(16, {}, 1, { latency: 0.5, plugins: [smallHeap(1_000_000)] })
   const [{ map }] = members
   const keys = range(300).map(String)
   await net.settle(Promise.all(keys.map((key) => map.set(key, 'x'.repeat(2500)))))
@@ -369,7 +369,7 @@ describe('a full map of sessions', () => {
 it('reports a plain map that refuses writes', async () => {
   const { members, all } = await start(1, { maxBytes: 20_000 })
   await all((key) => members[0].map.set(key, 1).catch(() => {}))
-  expect([members[0].warnings, isReported(members[0])]).toEqual([['ERR_STORE_FULL'], true])
+  expect([members[0].warnings, isReported(members[0])]).toEqual([['ERR_NEARLY_FULL', 'ERR_STORE_FULL'], true])
 })
 
 describe('a full cache', () => {

@@ -109,6 +109,7 @@ it('never lets a limiter evict the numbers of the application, also after a rest
   await each(stock, (key) => map.increment(key, 1, { ttlMs: HOUR }))
   const flood = async (limiter: RateLimitStore, prefix: string): Promise<number> => {
     await each(range(2000, prefix), (key) => limiter.increment(key))
+    await net.advance(200) // counts make room once they are stored
     return each(range(2000, 'first-'), (key) => limiter.get(key))
   }
   const before = await flood(limiterOn(map), 'first-')

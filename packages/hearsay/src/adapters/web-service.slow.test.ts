@@ -434,7 +434,10 @@ describe('a rate limiter', () => {
     const { net, members, all } = await start(3, { maxBytes: 20_000 })
     const store = new RateLimitStore(members[0].map)
     const flood = async (from: number, to: number): Promise<void> => {
-      for (let round = from; round < to; round++) await all((key) => hits(store, `${round}-${key}`))
+      for (let round = from; round < to; round++) {
+        await all((key) => hits(store, `${round}-${key}`))
+        await net.advance(100) // counts make room once the backups have them
+      }
     }
     await flood(0, 5)
     for (let i = 0; i < 5; i++) await net.settle(hits(store, 'admin'))
@@ -475,7 +478,8 @@ describe('a rate limiter', () => {
     await (what === 'map' ? all((key) => hits(stores[0] as RateLimitStore, key)) : net.settle(fill()))
     await net.advance(200)
     for (let i = 1; i <= 9; i++) expect(await net.settle(hits(stores[i % 3] as RateLimitStore, 'admin'))).toBe(i)
-    expect(members.flatMap(({ warnings }) => warnings)).toContain('ERR_STORE_FULL')
+    if (what === 'map') expect(members.flatMap(({ warnings }) => warnings)).toContain('ERR_STORE_FULL')
+    else await expect(net.settle(map.set(neighborsOf('admin', 21)[20] as string, 1))).rejects.toThrow('7 MiB')
   })
 
   it('shares a map with other limiters, whose counts no key reaches', async () => {

@@ -92,3 +92,24 @@ it('lets exactly three guesses pass, across both nodes', async () => {
   const statuses = (await Promise.all(guesses)).map(({ status }) => status).sort((x, y) => x - y)
   expect(statuses).toEqual([...Array(3).fill(401), ...Array(17).fill(429)])
 })
+
+it.for(['before', 'after'])('signs out a restored device, if the user asks for that %s the restore', async (when) => {
+  const [lost, next] = [a.shardedMap(`lost ${when}`), a.shardedMap(`next ${when}`)]
+  const [onLost, onNext] = [serve(hearsayStorage(lost)), serve(hearsayStorage(next))]
+  const account = { email: `restored-${when}@example.com`, password: PASSWORD }
+  const stolen = cookieOf(await onLost('sign-up/email', '', { ...account, name: 'Asha' }))
+  const other = cookieOf(
+    await onLost('sign-up/email', '', { ...account, email: `other-${when}@example.com`, name: 'Bo' }),
+  )
+  const chunks: Uint8Array[] = []
+  await lost.backup((chunk) => chunks.push(chunk))
+  const restore = () => next.restore(() => chunks, { fromMap: lost.name })
+  const current = cookieOf(await onNext('sign-in/email', '', account))
+  if (when === 'after') await restore()
+  expect((await onNext('revoke-other-sessions', current, {})).status).toBe(200)
+  if (when === 'before') await restore()
+  const sessions = await Promise.all(
+    [stolen, current, other].map(async (one) => (await onNext('get-session', one)).json()),
+  )
+  expect(sessions.map(Boolean)).toEqual([false, true, true])
+})

@@ -28,6 +28,8 @@ async function backUp({ net, members }: MapCluster, options: BackupOptions = {})
 const running = ({ members }: MapCluster): Member => members.find(({ node }) => !node.isClosed) as Member
 const restore = (cluster: MapCluster, backup: Uint8Array, options: ShardedMapRestoreOptions = {}) =>
   cluster.net.settle(running(cluster).map.restore(() => [backup], options))
+/** Expects that a restore has written nothing. */
+const refused = (restoring: Promise<unknown>): Promise<void> => expect(restoring).rejects.toThrow('restored 0 keys')
 const contents = async (cluster: MapCluster): Promise<Map<string, unknown>> =>
   new Map(await cluster.net.settle(Array.fromAsync(running(cluster).map.entries())))
 
@@ -102,12 +104,12 @@ describe('the backup of a sharded map', () => {
       const backup = await backUp(cluster)
       await net.settle(members[0].map.clear())
       await net.settle(Promise.all([members[0].map.set('key-0', 'new'), members[0].map.set('other', 'new')]))
-      await net.fastForward(3 * HOUR_MS) // no tombstone is left
+      await net.fastForward(3 * HOUR_MS)
       for (const { node } of members.slice()) {
         await net.settle((await add()).map.ready())
         await net.settle(node.leave())
       }
-      expect(await restore(cluster, backup)).toMatchObject({ restored: 0, skipped: 200, superseded: 200 })
+      await refused(restore(cluster, backup))
       const changes: RestoreChange[] = []
       const selection = { mode: 'overwrite', keys: ['key-0', 'key-1'] } as const
       await restore(cluster, backup, { ...selection, dryRun: true, onChange: (change) => changes.push(change) })
@@ -184,7 +186,7 @@ describe('the backup of a sharded map', () => {
     await net.settle(map.clear())
     net.cutPower(node)
     const restarted = (await net.restart(node, { dataDir: '/data' })).shardedMap('m')
-    expect(await net.settle(restarted.restore('/m.backup'))).toMatchObject({ restored: 0, superseded: 200 })
+    await refused(net.settle(restarted.restore('/m.backup')))
   })
 
   it.for([
@@ -205,11 +207,10 @@ describe('the backup of a sharded map', () => {
 
     const second = await net.createNode({ dataDir: '/data', disk })
     const rolledBack = second.shardedMap('m', options)
-    await net.settle(rolledBack.clear({ prefix: 'old' }))
     await net.settle(Promise.all(named('latest').map((key) => rolledBack.set(key, 1))))
     net.cutPower(second)
     const restarted = (await net.restart(second, { dataDir: '/data' })).shardedMap('m', options)
-    expect(await net.settle(restarted.restore(() => chunks))).toMatchObject({ restored: 3000, superseded: 3000 })
+    expect(await net.settle(restarted.restore(() => chunks))).toMatchObject({ restored: 3000, skipped: 3000 })
     expect(await net.settle(restarted.size({ prefix: 'newer' }))).toBe(3000)
   })
 
@@ -232,7 +233,7 @@ describe('the backup of a sharded map', () => {
       method === 'clear' ? rolledBack.clear() : Promise.all(KEYS.map((key) => rolledBack.delete(key))),
     )
     await net.fastForward(3 * HOUR_MS)
-    expect(await net.settle(rolledBack.restore(() => chunks))).toMatchObject({ restored: 0, superseded: 200 })
+    await refused(net.settle(rolledBack.restore(() => chunks)))
   })
 
   describe('after the return of an older data directory', () => {
@@ -250,25 +251,26 @@ describe('the backup of a sharded map', () => {
       net.cutPower(first)
       const map = (await net.createNode({ dataDir: '/data', disk })).shardedMap('m')
       await net.settle(map.ready())
-      return { net, map, merge: () => net.settle(map.restore(() => chunks)) }
+      return { net, map, merge: (options?: ShardedMapRestoreOptions) => net.settle(map.restore(() => chunks, options)) }
     }
     const setAll =
       (value: string): Step =>
       (map) =>
         Promise.all(KEYS.map((key) => map.set(key, value)))
 
-    it('replaces the older values and deletions, but not the later writes', async () => {
+    it('replaces the older values and deletions only with overwrite', async () => {
       const older: Step = async (map) => [await setAll('admin')(map), await map.delete('key-1')]
       const { net, map, merge } = await rollBack(older, setAll('guest'))
       await net.settle(map.set('key-0', 'later'))
-      expect(await merge()).toMatchObject({ restored: 199, superseded: 1 })
-      expect(await net.settle(map.getMany(['key-0', 'key-1', 'key-2']))).toEqual(['later', 'guest', 'guest'])
+      await refused(merge())
+      expect(await merge({ mode: 'overwrite' })).toMatchObject({ restored: 200 })
+      expect(await net.settle(map.getMany(['key-0', 'key-1', 'key-2']))).toEqual(['guest', 'guest', 'guest'])
     })
 
     it('undoes no deletion of a key that only the backup has', async () => {
       const { net, map, merge } = await rollBack((one) => one.set('other', 1), setAll('newer'))
       await net.settle(Promise.all(KEYS.map((key) => map.delete(key))))
-      expect(await merge()).toMatchObject({ restored: 0, superseded: 200 })
+      await refused(merge())
     })
 
     it('ends a logged-out session that was saved again, unless the map has seen the logout first', async () => {
@@ -290,7 +292,8 @@ describe('the backup of a sharded map', () => {
       const { net, map, merge } = await rollBack((one) => one.set('other', 1), logIn)
       await net.settle(new SessionStore(map).destroy('key-0'))
       await net.fastForward(3 * HOUR_MS)
-      expect(await merge()).toMatchObject({ restored: 199, superseded: 1 })
+      await expect(merge()).rejects.toThrow(/restored 199 keys, .*left out 1 key/)
+      expect(await net.settle(map.get('key-0'))).toBeUndefined()
     })
   })
 
@@ -349,11 +352,11 @@ describe('the backup of a sharded map', () => {
     expect(await restore(target, backup)).toMatchObject({ restored: 199 })
     await net.settle(members[0].map.clear({ prefix: 'key-1' }))
     await net.fastForward(3 * HOUR_MS)
-    expect(await restore(target, backup)).toMatchObject({ restored: 0, superseded: 111 })
+    await refused(restore(target, backup))
     net.crash(members[2].node)
     await net.advance(60_000)
     expect((await contents(target)).size).toBeLessThan(80)
-    await restore(target, backup)
+    await expect(restore(target, backup)).rejects.toThrow('may have been lost or deleted')
     expect([...(await contents(target)).keys()].filter((key) => !key.startsWith('key-1'))).toHaveLength(89)
   })
 
@@ -416,7 +419,7 @@ describe('the backup of a sharded map', () => {
       await net.settle(Promise.all(KEYS.slice(1).map((id) => sessions.destroy(id))))
       await net.settle(sessions.set('key-0', { ...SESSION, user: null }))
       for (const round of [1, 2, 3]) await all((id) => sessions.destroy(`${round}-${id}`))
-      expect(await restore(cluster, backup, { mode })).toMatchObject({ restored: 0, superseded: 200 })
+      await refused(restore(cluster, backup, { mode }))
       expect(await loggedIn(cluster)).toEqual(['key-0'])
       expect(await net.settle(sessions.get('key-0'))).toMatchObject({ user: null })
     })
@@ -432,7 +435,7 @@ describe('the backup of a sharded map', () => {
       expect(await loggedIn(target)).toEqual(KEYS)
       await target.net.settle(Promise.all(KEYS.slice(1).map((id) => sessions.destroy(id))))
       for (const round of [1, 2, 3]) await target.all((id) => sessions.destroy(`${round}-${id}`))
-      await restore(target, backup, { mode })
+      await refused(restore(target, backup, { mode }))
       expect(await loggedIn(target)).toEqual(['key-0'])
     })
 
@@ -445,8 +448,9 @@ describe('the backup of a sharded map', () => {
       backups.push(await backUp(source))
       const target = await start(2)
       sessionsOf(target)
-      for (const backup of order === 'older first' ? backups : backups.toReversed())
-        await restore(target, backup, { mode })
+      const [first, second] = (order === 'older first' ? backups : backups.toReversed()) as [Uint8Array, Uint8Array]
+      await restore(target, first, { mode })
+      await (order === 'older first' ? restore(target, second, { mode }) : refused(restore(target, second, { mode })))
       expect(await loggedIn(target)).toEqual(KEYS.slice(1))
     })
   })
@@ -458,7 +462,7 @@ describe('the backup of a sharded map', () => {
     await target.all((id) => sessionsOf(target).set(id, SESSION))
     await expect(restore(target, await backUp(source))).rejects.toMatchObject({
       code: 'ERR_STORE_FULL',
-      message: expect.stringMatching(/has room for \d+ keys, but not for \d+ more/),
+      message: expect.stringMatching(/has restored \d+ keys, and left out \d+ keys for which it has no room/),
     })
     await target.net.advance(5000)
     expect(await loggedIn(target)).toEqual(KEYS)

@@ -311,13 +311,13 @@ describe('a map with a data directory', () => {
     const { node } = servers.at(0)
     servers.kill([1])
     let { map } = servers.at(0)
-    await net.settle(map.clear())
+    const deleteAll = (): Promise<unknown> => net.settle(Promise.all(KEYS.map((key) => map.delete(key))))
+    await deleteAll()
     for (let i = 0; i < 1100; i++) {
       await net.settle(map.close())
       map = node.shardedMap('m')
       await net.settle(map.ready())
-      if (i < 12) await servers.write({ ...servers.at(0), map }).then(() => net.settle(map.clear()))
-      if (i === 12) await net.fastForward(2 * HOUR_MS).then(() => net.advance(2000)) // until the tombstones are gone
+      if (i < 12) await servers.write({ ...servers.at(0), map }).then(deleteAll)
     }
     expect(await servers.keys(await servers.start([1]))).toEqual([])
   })
@@ -360,25 +360,34 @@ describe('servers that run while others are down', () => {
       ['ERR_UNAVAILABLE'],
       true,
     ])
-    await net.settle(Promise.all(KEYS.slice(100).map((key) => alone.map.delete(key))))
+    const isKept = (key: string): boolean => shardOf(key) % 2 === 0
+    await net.settle(Promise.all(KEYS.filter((key) => !isKept(key)).map((key) => alone.map.delete(key))))
     await net.fastForward(365 * 24 * HOUR_MS)
     await servers.keys(alone)
     await servers.start([0])
     await net.advance(3000)
-    expect(await servers.keys(await servers.start([1]))).toEqual(KEYS.slice(0, 100))
-    expect([await servers.keys(await servers.start([2])), servers.losses]).toEqual([KEYS.slice(0, 100), 0])
+    expect(await servers.keys(await servers.start([1]))).toEqual(KEYS.filter(isKept))
+    expect(await servers.keys(await servers.start([2]))).toEqual(KEYS.filter(isKept))
     expect(codesOf(servers.at(0))).toEqual([])
   })
 
-  it('fail to clear the map until an operator gives the missing keys up', async () => {
+  it('clear the keys of the missing disks too', async () => {
+    const servers = await available(3)
+    const { map } = servers.at(0)
+    servers.kill([1, 2])
+    await servers.net.settle(map.clear({ timeoutMs: 40_000 }))
+    expect(await servers.keys(await servers.start([1]))).toEqual([])
+  })
+
+  it('report the loss of the missing keys once an operator gives them up', async () => {
     const servers = await available(3)
     const { map, node } = servers.at(0)
     servers.kill([1, 2])
-    expect(await servers.codeOf(map.clear({ timeoutMs: 40_000 }))).toBe('ERR_UNAVAILABLE')
+    const left = await servers.net.settle(map.size({ timeoutMs: 40_000 }))
     for (const name of ['n1', 'n2']) await servers.net.settle(node.remove(name, { prune: true }))
     await servers.net.until(() => servers.losses > 0)
-    await servers.net.settle(map.clear())
-    expect(await servers.keys(await servers.start([1]))).toEqual([])
+    expect(left).toBeLessThan(KEYS.length)
+    expect(await servers.keys(await servers.start([1]))).toHaveLength(left)
   })
 
   it('serve the other keys while some wait for silent disks, and make no later worker wait again', async () => {

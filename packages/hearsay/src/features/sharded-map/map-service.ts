@@ -274,19 +274,16 @@ export class MapService {
     this.#unstored.set(key, undefined, now)
     const mode = isLazyBatch ? 'lazy' : operations.every(isOfStore) ? 'quiet' : 'normal'
     if (hasExpired) shards.remove(shard, [key], mode)
-    const result = { slot, sequence, response }
-    if (writes === 0)
-      shards.write(shard, { ...shards.nextStamp(shard), kind: 'cleanup', entries: [], result }, undefined, mode)
-    else {
-      const { view, writer: author } = first
-      const version = first.version + writes - 1
-      shards.write(
-        shard,
-        { view, writer: author, version, kind: 'write', entries: [[key, entry]], result },
-        undefined,
-        mode,
-      )
-    }
+    const { view, writer: author, version } = hasExpired ? shards.nextStamp(shard) : first
+    const change = {
+      view,
+      writer: author,
+      version: version + Math.max(0, writes - 1),
+      kind: writes === 0 || operations.every(isHousekeeping) ? 'cleanup' : 'write',
+      entries: writes === 0 ? [] : [[key, entry] as const],
+      result: { slot, sequence, response },
+    } as const
+    shards.write(shard, change, undefined, mode)
     return response
   }
 
@@ -441,6 +438,11 @@ export class MapService {
   decode(bytes: Uint8Array): unknown {
     return decodeValue(this.codec, bytes, this.#valueName)
   }
+}
+
+/** Returns whether an operation only follows from a read. The other side of a partition may ignore it. */
+function isHousekeeping({ type, isUsed }: Operation): boolean {
+  return type === OPERATIONS.drop || (type === OPERATIONS.renew && isUsed === true)
 }
 
 function writesEvictable({ type, class: entryClass }: Operation): boolean {

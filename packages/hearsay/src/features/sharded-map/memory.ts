@@ -40,7 +40,7 @@ export function checkRoom(
   if (shard.bytes + growth > MAX_SHARD_BYTES)
     return new HearsayError('ERR_TOO_LARGE', `the keys in one shard of ${subject} may have only 7 MiB together`)
   const needed = withIndex(shard.bytes, growth)
-  const isFull = isEvictable ? needed > maxBytes : shards.account.exceeds('kept', shards.pending.bytes + needed)
+  const isFull = isEvictable ? needed > maxBytes : shards.account.exceeds('kept', shards.pending.keptBytes + needed)
   const fullBackup = isEvictable ? undefined : shard.backups.find((backup) => backup.isFull)
   const full = isFull ? context.node : fullBackup
   if (full === undefined) return undefined

@@ -70,7 +70,7 @@ describe('a sharded map with the default settings', () => {
 
 describe('a sharded map with requireQuorum: false', () => {
   // regression: latest-deletion-is-forgotten-in-a-partition
-  it('forgets the oldest tombstone when it has no room for a new one', async () => {
+  it('undoes no deletion, however many follow it', async () => {
     const room = 1024
     const { net, nodes, first, last } = await startServers(['a', 'b'], { requireQuorum: false, maxBytes: room * 1024 })
     const keys = ['oldest', 'latest']
@@ -87,6 +87,6 @@ describe('a sharded map with requireQuorum: false', () => {
 
     net.heal()
     await net.advance(120_000)
-    expect(await net.settle(Promise.all(keys.map((key) => first.get(key))))).toEqual([2, undefined])
+    expect(await net.settle(Promise.all(keys.map((key) => first.get(key))))).toEqual([undefined, undefined])
   })
 })

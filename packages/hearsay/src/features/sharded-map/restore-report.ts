@@ -4,8 +4,9 @@ import type { MapBackupDetails } from './backup-records.ts'
 import { FULL_ADVICE } from './findings.ts'
 import { OUTCOMES, type Outcome, REASONS } from './restore-wire.ts'
 
-const OVERWRITE = 'mode "overwrite" (--overwrite)'
-const FORCE = 'force (--force)'
+/** The library's options `mode: 'overwrite'` and `force`, as the command names them. */
+const OVERWRITE = '--overwrite'
+const FORCE = '--force'
 
 /** Counts the outcomes of a restore or an import, and explains what it has left out. */
 export class RestoreReport {
@@ -50,16 +51,14 @@ export class RestoreReport {
   #explain(): string {
     const overwrites = this.#options.mode === 'overwrite'
     const both = overwrites ? FORCE : `${OVERWRITE} and ${FORCE}`
-    const forOthers = overwrites ? '' : `${OVERWRITE} adds them, except sessions and one-time codes; `
-    const forSessions = `${both} also adds those, and may undo a logout that the map has forgotten`
+    const exception = 'except sessions and one-time codes'
+    const toAddRemoved = this.#isImport
+      ? `${OVERWRITE} adds them, ${exception}`
+      : `${OVERWRITE} adds them; sessions and one-time codes also need ${FORCE}, which may undo a forgotten logout`
     const reasons: Record<(typeof REASONS)[number], string> = {
       expired: 'that had expired',
-      changed: overwrites
-        ? 'that had changed, because a session or a one-time code is never replaced'
-        : `that had changed (${OVERWRITE} replaces them, except sessions and one-time codes)`,
-      removed: this.#isImport
-        ? `that the application had deleted${overwrites ? '' : ` (${OVERWRITE} adds them, except sessions)`}`
-        : `that had been deleted or evicted (${forOthers}${overwrites ? `${FORCE} adds them, and may undo a logout that the map has forgotten` : forSessions})`,
+      changed: `that had changed (${OVERWRITE} replaces them, ${exception})`,
+      removed: `that had been deleted or evicted (${toAddRemoved})`,
       loggedOut: 'that a logout or the use of a one-time code had ended',
       cleared: `that clear() had ended (add them with ${this.#isImport ? FORCE : both})`,
       uncertain: `that may have been lost or deleted, because their shards have removed keys since (${FORCE} adds them, and may undo deletions and logouts)`,

@@ -22,11 +22,14 @@ const logIn: Step = (map) => {
   return Promise.all(KEYS.map((id) => sessions.set(id, SESSION)))
 }
 
-/** Returns so many other keys of a key's shard that the shard cannot remember all of their removals. */
-function neighborsOf(key: string): string[] {
-  const keys: string[] = []
-  for (let i = 0; keys.length < 40; i++) if (shardOf(`n${i}`) === shardOf(key)) keys.push(`n${i}`)
-  return keys
+/** Returns another key of a key's shard. */
+function neighborOf(key: string): string {
+  for (let i = 0; ; i++) if (shardOf(`n${i}`) === shardOf(key)) return `n${i}`
+}
+
+/** Resolves with the result of a restore, or with the message with which it has refused. */
+function outcomeOf(restore: Promise<unknown>): Promise<unknown> {
+  return restore.catch((error: Error & { code: string }) => (error.code === 'ERR_REFUSED' ? error.message : error))
 }
 
 describe.each(['an older directory', 'an empty directory', 'no directory'])(
@@ -38,7 +41,7 @@ describe.each(['an older directory', 'an empty directory', 'no directory'])(
       const dataDir = how === 'no directory' ? undefined : '/data'
       let node = await net.createNode({ dataDir })
       const run = (step: Step) => net.settle(Promise.resolve(step(node.shardedMap('m', options))))
-      await run((map) => Promise.all(Array.from({ length: 3000 }, (_, i) => map.set(`other-${i}`, 1))))
+      await run((map) => map.set('other', 1))
       const disk = how === 'an older directory' ? net.disk(node).clone() : undefined
       await run(fill)
       const chunks: Uint8Array[] = []
@@ -48,14 +51,18 @@ describe.each(['an older directory', 'an empty directory', 'no directory'])(
       node = await net.createNode({ dataDir, disk })
       await run((map) => map.ready())
       const restore = (more: ShardedMapRestoreOptions = {}) =>
-        run((map) => map.restore(() => chunks, { prefix: 'key-', ...more }))
+        outcomeOf(run((map) => map.restore(() => chunks, { prefix: 'key-', ...more })))
       const restart = async (): Promise<void> => {
         if (dataDir === undefined) return
         net.cutPower(node)
         node = await net.restart(node, { dataDir })
         await run((map) => map.ready())
       }
-      return { net, run, restore, restart }
+      const found = async (keys = KEYS): Promise<string[]> => {
+        const values = (await run((map) => map.getMany(keys))) as unknown[]
+        return keys.filter((_, i) => values[i] !== undefined)
+      }
+      return { net, run, restore, restart, found }
     }
 
     it.for([
@@ -63,19 +70,13 @@ describe.each(['an older directory', 'an empty directory', 'no directory'])(
       ['a write that has expired', (map, key) => map.set(key, 'brief', { ttlMs: 1000 })],
       ['a write and its deletion', (map, key) => Promise.all([map.set(key, 'brief'), map.delete(key)])],
     ] as [string, (map: Map, key: string) => unknown][])('does not undo %s, days later', async ([, remove]) => {
-      const { net, run, restore, restart } = await lose(setAll, { maxBytes: 4_000_000 })
+      const { net, run, restore, restart, found } = await lose(setAll, { maxBytes: 4_000_000 })
       await net.fastForward(2 * DAY_MS)
       await run((map) => Promise.all(KEYS.slice(1).map((key) => remove(map, key))))
       await net.fastForward(2 * DAY_MS)
       await restart()
-      expect(await restore()).toMatchObject({ restored: 1, superseded: 199 })
-    })
-
-    it('undoes no deletion beyond the limit of tombstones', async () => {
-      const { run, restore } = await lose(setAll, { maxBytes: 4_000_000 })
-      await run((map) => Promise.all(Array.from({ length: 5000 }, (_, i) => map.delete(`absent-${i}`))))
-      await run((map) => Promise.all(KEYS.slice(1).map((key) => map.delete(key))))
-      expect(await restore()).toMatchObject({ restored: 1, superseded: 199 })
+      expect(await restore()).toMatch(/restored 1 key, and left out .*keys that may have been lost or deleted/)
+      expect(await found()).toEqual(['key-0'])
     })
 
     it('undoes no reset of a count', async () => {
@@ -84,18 +85,43 @@ describe.each(['an older directory', 'an empty directory', 'no directory'])(
         store.init({ windowMs: DAY_MS })
         return store
       }
-      const { run, restore } = await lose((map) => Promise.all(['a', 'b'].map((ip) => limits(map).increment(ip))))
+      const { run, restore, found } = await lose((map) =>
+        Promise.all(['a', 'b'].map((ip) => limits(map).increment(ip))),
+      )
       await run((map) => limits(map).resetKey('a'))
-      expect(await restore()).toMatchObject({ restored: 1, superseded: 1 })
+      await restore()
+      expect(await found(['key-|a', 'key-|b'])).toEqual(['key-|b'])
     })
 
     it('revives no session that clear() would have ended, in either mode', async () => {
-      const { run, restore, restart } = await lose(logIn)
+      const { run, restore, restart, found } = await lose(logIn)
       await run((map) => map.clear({ prefix: 'key-1' }))
       await restart()
-      expect(await restore({ mode: 'overwrite', dryRun: true })).toMatchObject({ restored: 89, superseded: 111 })
-      await run((map) => map.clear())
-      expect(await restore()).toMatchObject({ restored: 0, superseded: 200 })
+      for (const mode of ['merge', 'overwrite'] as const) expect(await restore({ mode })).toMatch('restored 0 keys')
+      expect(await found()).toEqual([])
+    })
+
+    it('needs no force for the logouts since, and undoes none of them with any flags', async () => {
+      const { run, restore, found } = await lose(logIn)
+      await run((map) => Promise.all(KEYS.slice(1).map((id) => new SessionStore(map).destroy(id))))
+      expect(await restore()).toMatchObject({ restored: 1, superseded: 199, leftOut: { loggedOut: 199 } })
+      await restore({ mode: 'overwrite', force: true })
+      expect(await found()).toEqual(['key-0'])
+    })
+
+    it('replaces no newer value, and needs no force for the counts that have ended', async () => {
+      const { net, run, restore } = await lose(setAll)
+      const count: Step = (map) => {
+        const limits = new RateLimitStore(map)
+        limits.init({ windowMs: 1000 })
+        return limits.increment(neighborOf('key-0'))
+      }
+      await run(count)
+      await run((map) => map.set('key-1', 'newer'))
+      await net.advance(5000)
+      const explanation = expect.stringMatching(/^1 key that had changed/)
+      expect(await restore({ force: false })).toMatchObject({ restored: 199, leftOut: { changed: 1 }, explanation })
+      expect(await run((map) => map.getMany(['key-0', 'key-1']))).toEqual(['saved', 'newer'])
     })
 
     it.for([
@@ -106,8 +132,8 @@ describe.each(['an older directory', 'an empty directory', 'no directory'])(
       ['unstorage', (map) => hearsayDriver(map, { base: 'app' }).clear(), ['app:k']],
       ['unstorage without a base', (map) => hearsayDriver(map).clear(), ['app:k', 'better-auth:token', 'plain']],
       ['a sign-out', (map) => hearsayStorage(map).delete('token'), ['better-auth:token']],
-    ] as [string, Step, string[]][])('leaves out just the keys that %s has cleared', async ([, clear, cleared]) => {
-      const { net, run, restore } = await lose((map) => {
+    ] as [string, Step, string[]][])('leaves out the keys that %s has cleared', async ([, clear, cleared]) => {
+      const { net, run, restore, found } = await lose((map) => {
         const limits = new RateLimitStore(map, { prefix: 'login' })
         limits.init({ windowMs: DAY_MS })
         return Promise.all([
@@ -122,45 +148,24 @@ describe.each(['an older directory', 'an empty directory', 'no directory'])(
       await net.fastForward(2 * HOUR_MS)
       await run(clear)
       const keys = ['id', '::k', 'login|ip', 'better-auth:token', 'app:k', 'plain']
-      await restore({ prefix: undefined, keys })
-      const values = (await run((map) => map.getMany(keys))) as unknown[]
-      expect(keys.filter((_, i) => values[i] === undefined).sort()).toEqual(cleared)
-    })
-
-    it('leaves out just the cleared keys if their prefix was hashed with them', async () => {
-      const driver = (map: Map, end: string) => hearsayDriver(map, { base: `key-${'x'.repeat(1500)}${end}` })
-      const { run, restore } = await lose((map) =>
-        Promise.all(['a', 'b'].map((end) => driver(map, end).setItem('k', 'v'))),
-      )
-      await run((map) => driver(map, 'a').clear())
-      expect(await restore()).toMatchObject({ restored: 1, superseded: 1 })
-      expect(await run((map) => driver(map, 'b').getItem('k'))).toBe('v')
+      expect(await restore({ prefix: undefined, keys })).toMatch('left out')
+      expect(await found(cleared)).toEqual([])
     })
 
     it('is not hindered by what the map has removed before the backup', async () => {
       const { restore } = await lose(async (map) => {
-        await Promise.all([map.clear(), ...[...KEYS, ...neighborsOf('key-0')].map((key) => map.delete(key))])
+        await Promise.all([map.clear(), ...KEYS.map((key) => map.delete(key))])
         await setAll(map)
       })
       expect(await restore()).toMatchObject({ restored: 200 })
     })
 
-    it('does not guess about a key whose deletion the map may have forgotten', async () => {
-      const { run, restore } = await lose(setAll)
-      await run((map) => Promise.all(neighborsOf('key-0').map((key) => map.delete(key))))
-      await run((map) => map.delete('key-1'))
-      await expect(restore()).rejects.toMatchObject({
-        code: 'ERR_REFUSED',
-        message: expect.stringMatching(/restored 198 keys, but cannot determine whether 1 more .* force/),
-      })
-      expect(await restore({ force: true })).toMatchObject({ restored: 1, superseded: 1 })
-      expect(await run((map) => map.getMany(['key-0', 'key-1']))).toEqual(['saved', undefined])
-    })
-
-    it('does not guess after more calls of clear() than the map remembers', async () => {
-      const { run, restore } = await lose(setAll)
-      for (let i = 0; i < 70; i++) await run((map) => map.clear({ prefix: i === 0 ? 'key-' : `tenant-${i}/` }))
-      await expect(restore()).rejects.toThrow('cannot determine whether 200 more')
+    it('fills a shard that has removed another key only with force', async () => {
+      const { run, restore, found } = await lose(setAll)
+      await run((map) => map.delete(neighborOf('key-0')))
+      expect(await restore()).toMatch(/restored 199 keys, and left out 1 key that may have been lost .*force/)
+      expect(await restore({ force: true })).toMatchObject({ restored: 1, superseded: 0 })
+      expect(await found()).toEqual(KEYS)
     })
   },
 )
@@ -176,14 +181,14 @@ describe('a restore', () => {
     await source.net.settle(source.members[0].map.backup((chunk) => chunks.push(chunk)))
     const { net, members, add } = await start(2, options)
     await net.advance(60_000)
-    await net.settle(Promise.all([members[0].map.delete('key-0'), members[1].map.clear({ prefix: 'key-1' })]))
+    await net.settle(Promise.all([members[0].map.delete('key-0'), members[1].map.delete('key-1')]))
     await net.fastForward(3 * HOUR_MS)
     for (const { node } of members.slice()) {
       await net.settle((await add()).map.ready())
       await net.settle(node.leave())
     }
     const { map } = members.at(-1) as Member
-    expect(await net.settle(map.restore(() => chunks))).toMatchObject({ restored: 88, superseded: 112 })
+    await expect(net.settle(map.restore(() => chunks))).rejects.toThrow('restored 198 keys, and left out 2 keys')
   })
 
   it.for(['clear', 'delete'])('needs force after a %s() that only the clocks put before the backup', async (method) => {
@@ -196,40 +201,61 @@ describe('a restore', () => {
     await net.advance(1000)
     await net.settle(logIn(node.shardedMap('m')) as Promise<unknown>)
     await net.settle(node.shardedMap('m').backup('/m'))
-    await expect(net.settle(copy.restore('/m', { fromMap: 'm' }))).rejects.toThrow('cannot determine whether 200 more')
+    await expect(net.settle(copy.restore('/m', { fromMap: 'm' }))).rejects.toThrow('left out 200 keys')
     expect(await net.settle(copy.restore('/m', { fromMap: 'm', force: true }))).toMatchObject({ restored: 200 })
   })
 
-  it.for([0, 1, 2])('undoes no clear() after the keys of member %i are lost', async (index) => {
-    const source = await start(1)
-    await source.net.settle(logIn(source.members[0].map) as Promise<unknown>)
-    const chunks: Uint8Array[] = []
-    await source.net.settle(source.members[0].map.backup((chunk) => chunks.push(chunk)))
-    const { net, members } = await start(3, { backups: 0 })
-    const survivor = members[(index + 1) % 3] as Member
-    await net.advance(60_000)
-    await net.settle(survivor.map.clear())
-    net.crash((members[index] as Member).node)
-    await net.advance(60_000)
-    expect(survivor.warnings).toContain('ERR_KEYS_LOST')
-    expect(await net.settle(survivor.map.restore(() => chunks))).toMatchObject({ restored: 0, superseded: 200 })
+  // regression: cleared-sessions-cannot-be-restored
+  it.for<[string, Step]>([
+    ['the map', (map) => map.clear()],
+    ['the store', (map) => new SessionStore(map).clear()],
+  ])('brings back the sessions that %s has cleared only with both flags, and no logout', async ([, clear]) => {
+    const { net, members } = await start(2)
+    const [{ map }] = members
+    const sessions = new SessionStore(map)
+    const restore = (options: ShardedMapRestoreOptions) => outcomeOf(net.settle(map.restore('/m', options)))
+    await net.settle(logIn(map) as Promise<unknown>)
+    await net.settle(map.backup('/m'))
+    await net.settle(sessions.destroy('key-0'))
+    await net.settle(clear(map) as Promise<unknown>)
+    await net.settle(sessions.destroy('key-1'))
+    for (const options of [{}, { force: true }, { mode: 'overwrite' }] as const)
+      expect(await restore(options)).toMatch(/restored 0 keys, .* 198 keys that clear\(\) had ended/)
+    expect(await restore({ mode: 'overwrite', force: true })).toMatchObject({
+      restored: 198,
+      leftOut: { loggedOut: 2 },
+    })
+    expect((await net.settle(sessions.ids())).sort()).toEqual(KEYS.slice(2).sort())
   })
 
-  it.for(['has exited', 'is cut off'])('without a quorum, knows whether a holder that %s may return', async (fault) => {
-    const { net, members } = await start(3, { ...AVAILABLE, backups: 0 })
+  it('fails if it restores nothing, unless the map has all of the backup', async () => {
+    const { net, members } = await start(1)
+    const [{ map }] = members
+    await net.settle(Promise.all([map.set('kept', 1), map.set('brief', 1, { ttlMs: 60_000 })]))
+    await net.settle(map.backup('/m'))
+    expect(await net.settle(map.restore('/m'))).toMatchObject({ restored: 0, skipped: 2, explanation: '' })
+    await net.settle(map.delete('kept'))
+    await net.advance(60_000)
+    const message = await outcomeOf(net.settle(map.restore('/m')))
+    expect(message).toMatch(/left out 1 key that had expired; 1 key that had been deleted or evicted .*--overwrite/)
+  })
+
+  it('without a quorum, needs force while the disks of missing members may have deleted the keys', async () => {
+    const { net, members, add } = await start(0)
+    for (let i = 0; i < 3; i++) await add({ ...AVAILABLE, backups: 0 }, { dataDir: '/data' })
     const [{ map, node }, ...others] = members
-    await net.settle(map.clear()) // the backup has seen this one
+    await net.settle(Promise.all(members.map((member) => member.map.ready())))
     await net.settle(setAll(map) as Promise<unknown>)
     await net.settle(map.backup('/m'))
-    const nodes = others.map((other) => other.node)
-    if (fault === 'is cut off') net.partition([node], nodes)
-    else for (const other of nodes) net.crash(other)
+    net.partition(
+      [node],
+      others.map((other) => other.node),
+    )
     await net.advance(45_000)
     const held = await net.settle(map.size())
-    const code = await net.settle(map.restore('/m')).catch((error: { code: string }) => error.code)
     expect(held).toBeLessThan(100)
-    if (fault === 'is cut off') expect([code, await net.settle(map.size())]).toEqual(['ERR_REFUSED', held])
-    else expect(code).toMatchObject({ restored: 200 - held })
+    await expect(net.settle(map.restore('/m'))).rejects.toMatchObject({ code: 'ERR_REFUSED' })
+    expect(await net.settle(map.size())).toBe(held)
   })
 })
 
@@ -259,20 +285,6 @@ describe('an import', () => {
     const result = await send([add('ended', DAY_MS), add('renewed', HOUR_MS), add('new', HOUR_MS)], 'redis')
     expect(result).toMatchObject({ restored: 2, superseded: 1 })
     expect(await net.settle(map.get('ended'))).toBeUndefined()
-  })
-
-  it('adds new keys to a map that has long been busy, and later leaves out those that it may have deleted', async () => {
-    const { net, map, add, send } = await importer('session')
-    const churn = () => net.settle(Promise.all(neighborsOf('a').map((key) => map.delete(key))))
-    await net.fastForward(3 * HOUR_MS)
-    await churn()
-    await net.settle(map.clear())
-    expect(await send([add('a', DAY_MS)], 'redis')).toMatchObject({ restored: 1 })
-    await net.settle(map.expire('a', 1))
-    await churn()
-    await net.advance(5000)
-    expect(await send([add('a', DAY_MS)], 'redis', { mode: 'overwrite' })).toMatchObject({ superseded: 1 })
-    expect(await send([add('a', DAY_MS)], 'redis', { force: true })).toMatchObject({ restored: 1 })
   })
 
   it('follows a key that its source deletes and writes again', async () => {

@@ -94,7 +94,7 @@ describe('reading many keys of a sharded map', () => {
     const entries = (await net.settle(collect(scanMap(node, 'm', { values: true }), disturb))).flat()
     const texts = new Map(entries.map(({ key, value }) => [key, new TextDecoder().decode(value)]))
     expect([entries.length, texts]).toEqual([ENTRIES.size, ENTRIES])
-    expect(entries[0]).toMatchObject({ size: 1500, ttlMs: Infinity, use: 0 })
+    expect(entries[0]).toMatchObject({ size: 1500, ttlMs: Infinity, label: { class: 'own' } })
   })
 
   it('lets such a node write and read keys whose owner has just crashed', async () => {

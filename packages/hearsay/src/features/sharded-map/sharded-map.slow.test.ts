@@ -6,6 +6,7 @@ import { sample } from '../../../../../test/support/size.ts'
 import { virtualNetwork } from '../../testing/index.ts'
 import { Link } from './protocol/link.ts'
 import { shardedMap } from './index.ts'
+import { shardOf } from './protocol/shards.ts'
 
 const statsOf = ({ node }: Member) => (node.stats() as unknown as { rings: [Record<string, number>] }).rings[0]
 const total = (members: readonly Member[], field: string): number =>
@@ -199,7 +200,7 @@ describe.for([false, true])('a sharded map (requireQuorum: %s)', (requireQuorum)
 })
 
 describe('a sharded map in a partition', () => {
-  it('keeps the later change of each key, which may be a deletion', async () => {
+  it('keeps the change of a key that only one side has changed, and drops the others', async () => {
     const { net, members, all } = await start(3, AVAILABLE)
     const [lone, { map }] = members
     await all((key) => map.set(key, 'old'))
@@ -210,13 +211,13 @@ describe('a sharded map in a partition', () => {
       [undefined, undefined, 'old'],
       ['set', undefined, 'first'],
       [undefined, 'set', 'second'],
-      ['set', 'set', 'second'],
+      ['set', 'set', undefined],
       ['delete', undefined, undefined],
       [undefined, 'delete', undefined],
       ['set', 'delete', undefined],
-      ['delete', 'set', 'second'],
+      ['delete', 'set', undefined],
     ] as const
-    const caseOf = (key: string) => cases[KEYS.indexOf(key) % cases.length] as (typeof cases)[number]
+    const caseOf = (key: string) => cases[shardOf(key) % cases.length] as (typeof cases)[number]
     for (const [i, side] of [lone.map, map].entries()) {
       const change = (key: string): Promise<unknown> =>
         caseOf(key)[i] === 'set'

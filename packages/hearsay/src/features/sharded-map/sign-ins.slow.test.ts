@@ -50,7 +50,7 @@ describe('the sessions of Better Auth and Auth.js', () => {
     for (const round of [1, 2, 3])
       await all((id) => auth.set(round + id, sessionOf(round + id), 3600).then(() => auth.delete(round + id)))
     for (const mode of ['merge', 'overwrite'] as const)
-      expect(await net.settle(members[0].map.restore(backup, { mode }))).toMatchObject({ restored: 0, superseded: 2 })
+      await expect(net.settle(members[0].map.restore(backup, { mode }))).rejects.toThrow('restored 0 keys')
     expect(await sessionsIn(target)).toEqual([null, null])
   })
 

@@ -20,7 +20,7 @@ export const MAX_ENTRIES = 131_072
  *
  * - `write`: a client has asked for it.
  * - `clear`: the same, for `clear()`. It counts as a removal even if it lists no key, because another copy may have one.
- * - `cleanup`: the owner removes expired or evicted entries.
+ * - `cleanup`: it changes no value that a client could read, except by an expiry or an eviction.
  * - `mark`: the owner only marks the copies with its view. Such a change is rarely written to the disk.
  */
 const CHANGE_KINDS = ['write', 'clear', 'cleanup', 'mark'] as const

@@ -63,8 +63,8 @@ interface Takeover {
 export class Primary {
   /** The shards that have pending writes. */
   readonly busy: Set<Shard> = new Set()
-  /** The number of pending writes, and the memory that they will add. */
-  readonly pending: { writes: number; bytes: number } = { writes: 0, bytes: 0 }
+  /** The number of pending writes, the memory that they will add, and the part of that which cannot be evicted. */
+  readonly pending: { writes: number; bytes: number; keptBytes: number } = { writes: 0, bytes: 0, keptBytes: 0 }
   disk: Disk | undefined
   readonly #table: ShardTable
   readonly #owner: PrimaryOwner
@@ -164,8 +164,7 @@ export class Primary {
     const callbacks = onCommit === undefined ? [] : [onCommit]
     const write: Write = { change, state: 'pending', mode, bytes, growth, callbacks, onStored }
     shard.push(write)
-    this.pending.writes++
-    this.pending.bytes += Math.max(0, growth)
+    this.#countPending(write, 1)
     this.busy.add(shard)
     const record = { type: 'change', shard: id, base, change } as const
     for (const link of backups)
@@ -366,6 +365,13 @@ export class Primary {
     while (write.state === 'pending') this.#finish(shard, 'committed')
   }
 
+  #countPending({ growth, change }: Write, sign: 1 | -1): void {
+    const bytes = sign * Math.max(0, growth)
+    this.pending.writes += sign
+    this.pending.bytes += bytes
+    if (change.entries[0]?.[1]?.isEvictable === false) this.pending.keptBytes += bytes
+  }
+
   #abortWrites(shard: Shard, keepsChanges: boolean): void {
     if (keepsChanges) for (const { change } of shard.pending ?? []) this.#table.apply(shard, change)
     else if (shard.pending !== undefined) this.disk?.onChange(shard.id)
@@ -376,8 +382,7 @@ export class Primary {
     const write = shard.shift()
     invariant(write?.state === 'pending', 'a write ends once, in the order of its shard')
     if (shard.pending === undefined) this.busy.delete(shard)
-    this.pending.writes--
-    this.pending.bytes -= Math.max(0, write.growth)
+    this.#countPending(write, -1)
     write.state = state
     if (state === 'committed') this.#table.apply(shard, write.change)
     for (const callback of write.callbacks) callback(state === 'committed')

@@ -1,7 +1,7 @@
 import type { Account } from './budget.ts'
 import type { Eviction } from './eviction.ts'
 import type { Link, WriteMode } from './link.ts'
-import type { Availability } from './primary.ts'
+import type { Availability, Primary } from './primary.ts'
 import type { Change, Stamp } from './change.ts'
 import type { Entry } from './entry.ts'
 import type { OnCommit, Shard, ShardTable } from './shard-table.ts'
@@ -41,8 +41,8 @@ export interface ReplicatedShards {
     Readonly<Pick<ShardTable, 'bytes' | 'keys' | 'tombstones' | 'forgottenUntil' | 'resultOf'>> & {
       get(id: number): LocalShard | undefined
     }
-  /** The number of this node's writes that are not on all holders yet, and the memory that they will add. */
-  readonly pending: { readonly writes: number; readonly bytes: number }
+  /** This node's writes that are not on all holders yet. */
+  readonly pending: Readonly<Primary['pending']>
   /** The view under which this node writes. */
   readonly view: View | undefined
   /** The missing members that have the only copies of some keys. */
