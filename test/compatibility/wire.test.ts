@@ -7,8 +7,8 @@ import { type WireFixture, wireFormats } from './wire-formats.ts'
 
 /** The protocols of a release that the current version no longer speaks. The changelog must say how to upgrade. */
 const DROPPED: Readonly<Record<string, readonly string[]>> = {
-  '0.6.0': ['partition', 'replication', 'ring'],
-  '0.7.0': ['partition', 'quorum'],
+  '0.6.0': ['map', 'partition', 'replication', 'ring'],
+  '0.7.0': ['map', 'partition', 'quorum', 'replication'],
 }
 
 function messagesOf(version: string): WireFixture[] {

@@ -220,7 +220,10 @@ class Judge {
     )
   }
 
-  /** After a partition, a key has the value of its latest unexpired change. An unchanged key keeps its value. */
+  /**
+   * After a partition, a key has the value of its latest unexpired change. An unchanged key keeps its value. A key that
+   * several clients have changed may be empty instead, if that is reported.
+   */
   #merge(split: Span, operations: readonly Operation[]): Step {
     const changes = operations.filter((operation) => mayChange(operation) || operation.input.type === 'delete')
     const isLossy = this.#outages.some((outage) => overlap(outage, split))
@@ -244,6 +247,8 @@ class Judge {
       const value = input.type === 'set' ? input.value : typeof output === 'number' ? output : 'unknown'
       return [value, hasTtl ? 0 : NEVER, NEVER]
     })
+    const hasDiverged = new Set(changes.map(({ client }) => client)).size > 1
+    if (hasDiverged && this.#history.losses.some((at) => at >= split.from)) results.push(null)
     const step = (state: State): State[] => {
       if (isLossy) return [null, ['unknown', 0, NEVER]]
       return [...(certain.length === 0 ? [state] : []), ...results]

@@ -4,7 +4,6 @@ import { AVAILABLE, KEYS, type Member, start } from '../../../../../test/feature
 import { useOneHost } from '../../../../../test/support/one-host.ts'
 import { SessionStore } from '../../adapters/express-session/index.ts'
 import { candidate } from '../../core/placement.ts'
-import { VirtualHost } from '../../testing/virtual-host.ts'
 import { VirtualSocket } from '../../testing/virtual-tcp.ts'
 import { witness } from '../quorum/index.ts'
 import { Ledger } from '../quorum/protocol/ledger.ts'
