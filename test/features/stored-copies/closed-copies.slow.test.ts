@@ -123,6 +123,17 @@ describe.for(['store', 'crdt', 'yjs'] as const)('a closed %s', (kind) => {
     expect(await site.net.settle(opening)).toEqual(['one'])
   })
 
+  it('is not waited for if its member is unreachable and another has the name open', async () => {
+    const site = new Site(KINDS[kind])
+    const [a, b, c] = await site.start('a', 'b', 'c')
+    await site.visit(a, adding('one'))
+    await site.open(c)
+    site.net.holdMessages(a)
+    const words = await site.net.settle(KINDS[kind](b, 'page'))
+    await site.net.settle(words.ready({ timeoutMs: 3500 }))
+    expect([words.read(), b.member('a')?.status]).toEqual([['one'], expect.stringMatching(/alive|suspect/)])
+  })
+
   it('is reported if it is corrupt, and fails ready() only if nothing else has data', async () => {
     const site = new Site(KINDS[kind])
     const [a, b, c] = await site.start('a', 'b', 'c')
