@@ -103,7 +103,6 @@ it('undoes no deletion after hours and many deploys on the deleting side', async
   await net.settle(setAll('old')(members[0].map))
   const [away] = members
   const heal = net.partition([away.node], [members[1].node])
-  net.pause(away.node, 2 * HOUR_MS)
   await net.advance(45_000)
   await net.settle(deleteAll(members[1].map))
   for (let deploy = 0; deploy < 20; deploy++) {

@@ -75,6 +75,7 @@ describe.each(['an older directory', 'an empty directory', 'no directory'])(
       await run((map) => Promise.all(KEYS.slice(1).map((key) => remove(map, key))))
       await net.fastForward(2 * DAY_MS)
       await restart()
+      await net.advance(61_000) // a sweep
       expect(await restore()).toMatch(/restored 1 key, and left out .*keys that may have been lost or deleted/)
       expect(await found()).toEqual(['key-0'])
     })
