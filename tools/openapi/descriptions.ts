@@ -37,6 +37,7 @@ export const DESCRIPTIONS: Readonly<Record<string, string>> = {
   'GET map/keys':
     '`sort` is `key` or `size`. `limit` is from 1 to 1,000, and defaults to 50. Pass `next` as `after` for the next page. Each request scans the whole map.',
   'GET map/entries': 'The keys are in no order. The list is complete only if the last line has the `type` `done`.',
+  'GET map/imported': 'Works like `GET map/entries`.',
   'GET map': '404 with `ERR_NO_SUCH_KEY` if the key is absent.',
   'PUT map': 'The payload is JSON, unless the codec is `text` or `bytes`. `written` is false if `if` did not hold.',
   'GET map/backup': 'It is sent like that of a store.',

@@ -86,6 +86,12 @@ export const OPERATIONS: Readonly<Record<string, readonly Operation[]>> = {
   Maps: [
     ['GET maps', 'MapsResponse', 'List the sharded maps and their memory'],
     ['GET map/keys', 'MapKeysResponse', 'List the first or the largest keys', { query: map.mapKeysQuery }],
+    [
+      'GET map/imported',
+      'MapImportedLine',
+      'Stream the entries that an import has marked',
+      { query: map.mapImportedQuery },
+    ],
     ['GET map/entries', 'MapEntriesLine', 'Stream the keys with a prefix', { query: map.mapEntriesQuery }],
     ['GET map', 'MapValueResponse', 'Read a key', { query: map.mapKeyQuery }],
     ['PUT map', 'MapSetResponse', 'Write a key', { body: map.mapSetBody }],

@@ -73,8 +73,10 @@ export type {
   Surveyed,
 } from './http/ring-routes.ts'
 export type {
+  ImportedMapEntry,
   MapDeleteResponse,
   MapEntriesLine,
+  MapImportedLine,
   MapKey,
   MapKeysResponse,
   MapSetResponse,

@@ -55,7 +55,15 @@ export { shardOf } from './core/placement.ts'
 export { compileExpression } from './features/serf/re2.ts'
 export { ExpressionBudget } from './features/serf/expression-budget.ts'
 export type { MapRecord } from './features/sharded-map/backup-records.ts'
-export { type ImportClock, type ImportedKey, type ImportKind, MapImport } from './adapters/import/map-import.ts'
+export { JITTER_MS } from './features/sharded-map/import-rules.ts'
+export {
+  AmbiguousLayoutError,
+  type ImportSettings,
+  type RedisLayout,
+  type RedisValue,
+} from './adapters/import/format.ts'
+export { REDIS_FORMATS, type RedisFormatName } from './adapters/import/formats.ts'
+export { MapImport, type MarkedEntry } from './adapters/import/map-import.ts'
 export {
   backUpMap,
   deleteMapKey,

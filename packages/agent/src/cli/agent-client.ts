@@ -38,6 +38,7 @@ import type {
   ReloadResponse,
   MapDeleteResponse,
   MapEntriesLine,
+  MapImportedLine,
   MapKeysResponse,
   MapSetResponse,
   MapsResponse,
@@ -244,6 +245,10 @@ export class AgentClient {
 
   mapEntries(name: string, prefix: string): AsyncGenerator<MapEntriesLine> {
     return this.#stream(withQuery('map/entries', { name, prefix }))
+  }
+
+  importedMapEntries(name: string, signal: AbortSignal): AsyncGenerator<MapImportedLine> {
+    return this.#stream(withQuery('map/imported', { name }), { signal })
   }
 
   setMapKey(target: object, value: Uint8Array): Promise<MapSetResponse> {

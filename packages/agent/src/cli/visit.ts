@@ -1,4 +1,5 @@
 import { type Command, Option } from 'commander'
+import type { Agent } from '../index.ts'
 import { chooseTarget } from './choose-target.ts'
 import { collect } from './repeatable-options.ts'
 import type { Visit, VisitFlags } from './visitor.ts'
@@ -22,6 +23,8 @@ const FLAGS = {
 } as const
 
 let visit: Visit | undefined
+/** Starts another visit with the same flags. */
+let revisit: (() => Promise<Visit>) | undefined
 
 /** Lets a command join the cluster itself, if that suits it. Call {@link endVisit} after it has run. */
 export function allowVisit(parent: Command): Command {
@@ -37,11 +40,24 @@ export function allowVisit(parent: Command): Command {
       const isLocal = command.name() === 'take-over' // it is for an application, and never calls an agent
       const target = await chooseTarget(flags, Boolean(command.opts()['http']), isLocal)
       if (target.via === 'agent') return void (target.http && command.setOptionValue('http', target.http))
-      visit = await (await import('./visitor.ts')).startVisit(flags, target.local, isLocal)
+      const { startVisit } = await import('./visitor.ts')
+      visit = await startVisit(flags, target.local, isLocal)
+      revisit = async () => {
+        const next = await chooseTarget(flags, false, true) // restarted processes can have other addresses
+        return startVisit(flags, next.via === 'visit' ? next.local : undefined, isLocal)
+      }
       command.setOptionValue('visitor', visit.agent)
     })
   }
   return parent
+}
+
+/** Joins the cluster again, for a command whose visitor has closed because no member was left. @throws {CliError} */
+export async function renewVisit(): Promise<Agent> {
+  if (revisit === undefined) throw new Error('only a command that has joined the cluster can join it again')
+  await endVisit().catch(() => {}) // it fails for that same reason
+  visit = await revisit()
+  return visit.agent
 }
 
 /** Leaves the cluster, if a command has joined one. */

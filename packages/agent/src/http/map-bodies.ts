@@ -19,6 +19,9 @@ export const mapEntriesQuery: v.GenericSchema<unknown, { name: string; prefix: s
   prefix,
 })
 
+/** `GET map/imported`. */
+export const mapImportedQuery: v.GenericSchema<unknown, { name: string }> = v.strictObject({ name })
+
 /** `GET map/keys`. */
 export const mapKeysQuery: v.GenericSchema<
   unknown,

@@ -1,3 +1,4 @@
+import type { EntryClass } from 'hearsay/unstable/admin'
 import type { Versioned } from './responses.ts'
 import type { Surveyed } from './ring-routes.ts'
 
@@ -49,6 +50,26 @@ export interface MapKeysResponse extends Versioned {
 /** One line of the response to `GET map/entries`. The last line is `done` or `error`. */
 export type MapEntriesLine =
   | { readonly type: 'keys'; readonly keys: readonly MapKey[] }
+  | { readonly type: 'done' }
+  | { readonly type: 'error'; readonly code: string; readonly message: string }
+
+/** An entry that `hearsay map import` has marked. */
+export interface ImportedMapEntry {
+  readonly key: string
+  readonly class: EntryClass
+  /** Identifies the address and database of the Redis. */
+  readonly source: number
+  /** The key in Redis. */
+  readonly sourceKey: string
+  /** When the key expires in Redis, in milliseconds since the Unix epoch. Null if it does not expire. */
+  readonly expiresAt: number | null
+  /** What the application has done with the entry since its import. */
+  readonly state: 'imported' | 'renewed' | 'changed'
+}
+
+/** One line of the response to `GET map/imported`. The last line is `done` or `error`. */
+export type MapImportedLine =
+  | { readonly type: 'entries'; readonly entries: readonly ImportedMapEntry[] }
   | { readonly type: 'done' }
   | { readonly type: 'error'; readonly code: string; readonly message: string }
 

@@ -16,10 +16,19 @@ import type { InferOutput } from 'valibot'
 import { CONTROL, describeStructured } from '../describe-structured.ts'
 import { isReadOnly } from './authentication.ts'
 import { LineStream } from './line-stream.ts'
-import { MAP_BODY_BYTES, mapEntriesQuery, mapKeyQuery, mapKeysQuery, mapSetBody } from './map-bodies.ts'
+import {
+  MAP_BODY_BYTES,
+  mapEntriesQuery,
+  mapImportedQuery,
+  mapKeyQuery,
+  mapKeysQuery,
+  mapSetBody,
+} from './map-bodies.ts'
 import type {
+  ImportedMapEntry,
   MapDeleteResponse,
   MapEntriesLine,
+  MapImportedLine,
   MapKey,
   MapKeysResponse,
   MapSetResponse,
@@ -34,7 +43,15 @@ import { validate } from './validate.ts'
 export function addMapRoutes(http: FastifyInstance, node: HearsayNode): void {
   http.get('/v1/hearsay/maps', () => listMaps(node))
   http.get('/v1/hearsay/map/keys', ({ query }, reply) => firstKeys(node, validate(mapKeysQuery, query), reply))
-  http.get('/v1/hearsay/map/entries', ({ query }, reply) => sendEntries(node, validate(mapEntriesQuery, query), reply))
+  http.get('/v1/hearsay/map/entries', ({ query }, reply) => {
+    const { name, prefix } = validate(mapEntriesQuery, query)
+    const pages = scanMap(node, name, { prefix, signal: whenClosed(reply) })
+    return sendPages(pages, (page) => ({ type: 'keys', keys: page.map(describe) }), reply)
+  })
+  http.get('/v1/hearsay/map/imported', ({ query }, reply) => {
+    const pages = scanMap(node, validate(mapImportedQuery, query).name, { signal: whenClosed(reply) })
+    return sendPages(pages, (page) => ({ type: 'entries', entries: page.flatMap(describeImported) }), reply)
+  })
   http.get('/v1/hearsay/map', async ({ query }): Promise<MapValueResponse> => {
     const { name, key } = validate(mapKeyQuery, query)
     const entry = await readMapKey(node, await findMap(node, name), key)
@@ -116,16 +133,15 @@ async function firstKeys(
   return { schema: SCHEMA, keys, ...totals, next: (hasMore && sort === 'key' ? first.at(-1)?.key : null) ?? null }
 }
 
-async function sendEntries(
-  node: HearsayNode,
-  { name, prefix }: InferOutput<typeof mapEntriesQuery>,
+async function sendPages(
+  pages: AsyncIterable<ScannedEntry[]>,
+  toLine: (page: ScannedEntry[]) => MapEntriesLine | MapImportedLine,
   reply: FastifyReply,
 ): Promise<FastifyReply> {
   let lines: LineStream | undefined
-  const send = (line: MapEntriesLine): Promise<void> => (lines ??= new LineStream(reply)).write(line)
+  const send = (line: MapEntriesLine | MapImportedLine): Promise<void> => (lines ??= new LineStream(reply)).write(line)
   try {
-    for await (const page of scanMap(node, name, { prefix, signal: whenClosed(reply) }))
-      await send({ type: 'keys', keys: page.map(describe) })
+    for await (const page of pages) await send(toLine(page))
     await send({ type: 'done' })
   } catch (error) {
     if (lines === undefined) throw error
@@ -143,6 +159,12 @@ function whenClosed({ raw }: FastifyReply): AbortSignal {
   const closed = new AbortController()
   raw.once('close', () => closed.abort())
   return closed.signal
+}
+
+function describeImported({ key, label }: ScannedEntry): ImportedMapEntry[] {
+  if (label.imported === undefined) return []
+  const { source, key: sourceKey, expiresAt, state } = label.imported
+  return [{ key, class: label.class, source, sourceKey, expiresAt: finite(expiresAt), state }]
 }
 
 function describe({ key, size, ttlMs }: ScannedEntry): MapKey {

@@ -188,7 +188,8 @@ async function callRingRoutes(): Promise<void> {
   await agent.node.join(node.address)
   await call(agent, 'POST map/restore?name=users', await call(agent, 'GET map/backup?name=users'))
   for (const path of ['rings', 'ring?name=carts', 'ring/owners?name=carts&key=k']) await call(agent, `GET ${path}`)
-  for (const path of ['maps', 'map/keys?name=users&limit=1', 'map/entries?name=users']) await call(agent, `GET ${path}`)
+  for (const path of ['maps', 'map/keys?name=users&limit=1', 'map/entries?name=users', 'map/imported?name=users'])
+    await call(agent, `GET ${path}`)
   await call(agent, 'PUT map', { name: 'users', key: 'k', payload: '2', ttlMs: 60_000, if: 'present' })
   for (const method of ['GET', 'DELETE']) await call(agent, `${method} map?name=users&key=k`)
 }

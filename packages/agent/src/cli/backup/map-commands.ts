@@ -1,13 +1,28 @@
 import { Command, Option } from 'commander'
+import type { ImportSettings, RedisFormatName } from 'hearsay/unstable/admin'
 import { addClientOptions } from '../command-context.ts'
 import { examples } from '../help.ts'
 import { addSelectionOptions } from '../store/store-options.ts'
 import { type BackupFlags, downloadBackup } from './download.ts'
-import { REDIS_FORMATS } from './redis-formats.ts'
 import type { ImportFlags } from './redis-import.ts'
 import { type RestoreFlags, restoreFile } from './upload.ts'
 
-const FORCE_HELP = 'also add the keys whose deletion or logout the map may have forgotten'
+/** The library has the formats themselves, and is too slow to load for every command. */
+const FORMATS: Readonly<Record<RedisFormatName, true>> = {
+  'connect-redis': true,
+  'better-auth': true,
+  unstorage: true,
+  keyv: true,
+  'keyv-cache': true,
+  'rate-limit-redis': true,
+  'rate-limiter-flexible': true,
+  'fastify-rate-limit': true,
+  text: true,
+  json: true,
+  number: true,
+  bytes: true,
+}
+const KEYV_SETUPS: readonly NonNullable<ImportSettings['keyvSetup']>[] = ['createKeyv-5', 'no-key-prefix', 'keyv-6']
 
 /** `hearsay map backup`, `restore` and `import`. */
 export function mapBackupCommands(): Command[] {
@@ -49,19 +64,23 @@ function importCommand(): Command {
   const from = new Option('--from <URL>', 'redis://HOST, or rediss://HOST for TLS; a password is safer in the variable')
   const format = new Option('--as <FORMAT>', 'the library that wrote the keys, or the type of plain values')
   const command = new Command('import')
-    .description('copy keys with their TTLs from a running Redis; the keys that the map already has stay')
+    .description('make a map equal to a running Redis, apart from what the application has changed since')
     .argument('<MAP>', 'the name of the map')
     .addOption(from.env('REDIS_URL').makeOptionMandatory())
-    .addOption(format.choices(Object.keys(REDIS_FORMATS)).makeOptionMandatory())
+    .addOption(format.choices(Object.keys(FORMATS)).makeOptionMandatory())
     .option(
       '--from-prefix <PREFIX>',
       'the prefix of the keys in Redis, which is removed (default: that of the library)',
     )
     .option('--to-prefix <PREFIX>', 'the prefix or namespace in hearsay (default: that of the adapter)')
+    .addOption(
+      new Option('--keyv-setup <SETUP>', 'how Keyv is created, if its keys do not show that').choices(KEYV_SETUPS),
+    )
     .option('--match <PATTERN>', 'only the Redis keys that match this pattern of SCAN (default: all with the prefix)')
     .addOption(new Option('--follow', 'keep copying changes and logouts until interrupted').conflicts('dryRun'))
-    .option('--overwrite', 'also replace the keys that the map has, except sessions')
-    .option('--force', FORCE_HELP)
+    .option('--overwrite', "also undo the application's writes and deletions, except those of sessions")
+    .option('--force', 'go on although Redis looks emptied or has a new address, or the map has forgotten deletions')
+    .option('--keep-others', 'leave the keys alone that were imported from another address or database')
     .option('--dry-run', 'list the keys that would change, and write nothing')
     .option('--redis-ca <FILE>', 'trust these CA certificates, instead of the public ones')
     .option('--redis-cert <FILE>', 'client certificate for Redis')

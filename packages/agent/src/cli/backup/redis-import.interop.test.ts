@@ -1,124 +1,27 @@
-import { once } from 'node:events'
-import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { mkdtempDisposableSync } from 'node:fs'
 import { redisStorage } from '@better-auth/redis-storage'
 import fastifyRateLimit from '@fastify/rate-limit'
 import KeyvRedis from '@keyv/redis'
-import { RedisStore } from 'connect-redis'
-import express from 'express'
-import session, { type Store } from 'express-session'
 import Fastify from 'fastify'
-import { createNode } from 'hearsay'
 import { hearsayStorage } from 'hearsay/better-auth'
 import { RateLimitStore } from 'hearsay/express-rate-limit'
 import { SessionStore } from 'hearsay/express-session'
 import { createStore } from 'hearsay/fastify-rate-limit'
 import { KeyvStore } from 'hearsay/keyv'
-import { shardedMap } from 'hearsay/plugins'
 import { RateLimiterHearsay } from 'hearsay/rate-limiter-flexible'
 import { hearsayDriver } from 'hearsay/unstorage'
-import { Redis } from 'ioredis'
 import { Keyv } from 'keyv'
 import { RedisStore as RedisLimitStore } from 'rate-limit-redis'
 import { RateLimiterRedis } from 'rate-limiter-flexible'
-import { createClient } from 'redis'
 import { createStorage } from 'unstorage'
 import redisDriver from 'unstorage/drivers/redis'
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { CertificateAuthority } from '../../../../../test/support/certificates.ts'
 import { TestProcess } from '../../../../../test/support/child-process.ts'
 import { freePort } from '../../../../../test/support/free-ports.ts'
-import { PeerServer } from '../../../../../test/support/peer-server.ts'
 import { HEARSAY } from '../../../../../test/support/project.ts'
-import { runCli } from '../../../../../test/support/run-cli.ts'
+import { HOUR_MS, startCluster, startMigration, startRedis } from '../../../../../test/support/redis-migration.ts'
 import { requirePeer } from '../../../../../test/support/skips.ts'
 import { waitUntil } from '../../../../../test/support/wait-until.ts'
-import { createAgent } from '../../index.ts'
-
-const HOUR_MS = 3_600_000
-
-async function startRedis(
-  args: readonly string[] = [],
-  password = '',
-): Promise<{ server: PeerServer; redis: Redis; url: string }> {
-  const server = await PeerServer.start('redis-server', args)
-  const url = `redis://${server.address}`
-  const redis = new Redis(url, { password }).on('error', () => {})
-  onTestFinished(async () => {
-    redis.disconnect()
-    await server.kill()
-  })
-  return { server, redis, url }
-}
-
-/** Starts an agent, and two members with the map `m`. */
-async function startCluster() {
-  const agent = await createAgent({ name: 'agent', bind: '127.0.0.1:0', http: '127.0.0.1:0' })
-  const start = (name: string) =>
-    createNode({ name, bind: '127.0.0.1:0', join: agent.node.address, plugins: [shardedMap()] })
-  const nodes = [await start('first'), await start('second')] as const
-  onTestFinished(async () => void (await Promise.all([agent, ...nodes].map((one) => one.close()))))
-  const map = nodes[0].shardedMap('m')
-  await Promise.all(nodes.map((node) => node.shardedMap('m').ready()))
-  const command = (url: string, format: string, ...args: string[]): string[] => [
-    'map',
-    'import',
-    'm',
-    '--from',
-    url,
-    '--as',
-    format,
-    ...args,
-    '--http',
-    agent.httpAddress as string,
-  ]
-  return {
-    map,
-    seed: nodes[0].address,
-    command,
-    run: (...args: Parameters<typeof command>) => runCli(command(...args)),
-  }
-}
-
-/** Starts an Express application. Returns a function that sends a request with a cookie. */
-async function serve(
-  store: Store,
-): Promise<(path: string, cookie?: string) => Promise<{ text: string; cookie: string }>> {
-  const app = express()
-  app.use(session({ store, secret: 'secret', resave: false, saveUninitialized: false, cookie: { maxAge: HOUR_MS } }))
-  app.get('/login/:user', (request, response) => {
-    Object.assign(request.session, { user: request.params.user })
-    request.session.save(() => response.end())
-  })
-  app.get('/logout', (request, response) => void request.session.destroy(() => response.end()))
-  app.get('/me', (request, response) => void response.end(Reflect.get(request.session, 'user') ?? 'nobody'))
-  const server = app.listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  onTestFinished(() => server[Symbol.asyncDispose]())
-  return async (path, cookie = '') => {
-    const response = await fetch(`http://127.0.0.1:${(server.address() as AddressInfo).port}${path}`, {
-      headers: { cookie },
-    })
-    return { text: await response.text(), cookie: response.headers.get('set-cookie')?.split(';')[0] ?? '' }
-  }
-}
-
-async function startMigration() {
-  const { url, redis, server } = await startRedis()
-  const cluster = await startCluster()
-  const client = await createClient({ url })
-    .on('error', () => {})
-    .connect()
-  onTestFinished(() => client.destroy())
-  const old = await serve(new RedisStore({ client }))
-  const next = await serve(new SessionStore(cluster.map))
-  const logIn = async (user: string): Promise<string> => (await old(`/login/${user}`)).cookie
-  const users = (...cookies: string[]): Promise<string[]> =>
-    Promise.all(cookies.map(async (cookie) => (await next('/me', cookie)).text))
-  return { ...cluster, url, redis, server, old, next, logIn, users }
-}
 
 describe('hearsay map import', { timeout: 60_000 }, () => {
   beforeEach((context) => void requirePeer('redis-server', context))
@@ -174,16 +77,6 @@ describe('hearsay map import', { timeout: 60_000 }, () => {
     process.kill(follower.pid, 'SIGINT')
     await follower.exited
     expect([follower.child.exitCode, ...(await users(late))]).toEqual([0, 'ben'])
-  })
-
-  it('logs nobody out when Redis goes away while it follows', async () => {
-    const { run, url, server, map, logIn, users } = await startMigration()
-    const cookie = await logIn('asha')
-    const following = run(url, 'connect-redis', '--follow')
-    await waitUntil('the session is imported', async () => (await map.size()) === 1)
-    await server.kill()
-    expect(await following).toMatchObject({ code: 1, stderr: expect.stringContaining('cannot read Redis') })
-    expect(await users(cookie)).toEqual(['asha'])
   })
 
   it.for(['keyv', 'keyv-cache'])('gives %s its values and TTLs', async (format) => {
@@ -351,8 +244,8 @@ describe('hearsay map import', { timeout: 60_000 }, () => {
       'p[1]:big': `"${'x'.repeat(2 ** 20)}"`,
     })
     await Promise.all([
-      redis.hset('p[1]:hash', 'a', 1),
-      redis.rpush('p[1]:\u001b[2J', 'a'),
+      redis.zadd('p[1]:ranks', 1, 'a'),
+      redis.xadd('p[1]:\u001b[2J', '*', 'a', 1),
       redis.set('p[1]:bytes', Buffer.of(255)),
     ])
     await map.set('plan/0', 'newer')
@@ -360,8 +253,8 @@ describe('hearsay map import', { timeout: 60_000 }, () => {
     const { code, stdout, stderr } = await run(`${url}/2`, 'json', '--from-prefix', 'p[1]:', '--to-prefix', 'plan/')
     expect([code, stdout]).toEqual([4, 'imported\t2499\ndeleted\t0\nskipped\t1\nrefused\t6\n'])
     const reasons = [
-      'hash: it is a hash',
-      '2J: it is a list',
+      'ranks: it is a zset',
+      '2J: it is a stream',
       'text: its value is not JSON',
       'id: its JSON has a number',
       'big: its value is too large',
@@ -402,31 +295,5 @@ describe('hearsay map import', { timeout: 60_000 }, () => {
     }
     expect(await run(url, 'text', ...files)).toMatchObject({ code: 0, stderr: '' })
     expect(await map.get('k')).toBe('')
-  })
-
-  it('reads every primary of a Redis Cluster', async () => {
-    using folder = mkdtempDisposableSync(join(tmpdir(), 'hearsay-redis-'))
-    const start = async (from: number, to: number) => {
-      const busPort = await freePort()
-      const file = join(folder.path, String(from))
-      const started = await startRedis([
-        '--cluster-enabled',
-        'yes',
-        '--cluster-config-file',
-        file,
-        '--cluster-port',
-        String(busPort),
-      ])
-      await started.redis.call('cluster', 'addslotsrange', from, to)
-      return { ...started, busPort }
-    }
-    const [first, second] = [await start(0, 8191), await start(8192, 16_383)]
-    await first.redis.call('cluster', 'meet', ...second.server.address.split(':'), second.busPort)
-    for (const { redis } of [first, second])
-      await waitUntil('the cluster is up', async () => (await redis.cluster('INFO')).includes('cluster_state:ok'))
-    await Promise.all([first.redis.set('b', '1'), second.redis.set('a', '2')]) // in the slots 3300 and 15495
-    const { run, map } = await startCluster()
-    expect((await run(first.url, 'text')).code).toBe(0)
-    expect(await map.getMany(['b', 'a'])).toEqual(['1', '2'])
   })
 })

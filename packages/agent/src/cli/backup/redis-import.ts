@@ -1,32 +1,33 @@
-import { isUtf8 } from 'node:buffer'
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { SecureContext } from 'node:tls'
-import { MapImport, type MapRecord } from 'hearsay/unstable/admin'
+import {
+  type ImportSettings,
+  MapImport,
+  REDIS_FORMATS,
+  type RedisFormatName,
+  type RedisLayout,
+} from 'hearsay/unstable/admin'
 import { errorMessage, escapeForTerminal, plural } from 'hearsay-common'
 import { createTlsContext, readAuthorities, readCredentials } from 'hearsay-common/node'
-import { Upload } from '../agent-connection.ts'
-import { createContext } from '../command-context.ts'
 import { CliError, EXIT } from '../exit-codes.ts'
 import { ProgressBar } from '../output/progress.ts'
 import { rethrowFileError } from '../store/file-errors.ts'
 import { untilInterrupted } from '../until-interrupted.ts'
-import { fromPrefixOf, REDIS_FORMATS, type RedisFormat } from './redis-formats.ts'
-import { type RedisEntry, RedisSource } from './redis-source.ts'
-import { printCounts, type RestoreFlags, uploadBackup } from './upload.ts'
-
-/** How many values are read at once. Each can have 1 MiB. */
-const READ_KEYS = 100
-/** The pause between two passes of `--follow`. */
-const PAUSE_MS = 1000
+import { printLine, reportImport } from './import-report.ts'
+import { ImportTarget } from './import-target.ts'
+import { type CopyPlan, RedisCopier } from './redis-copier.ts'
+import { RedisEndpoint } from './redis-endpoint.ts'
+import { followRedis } from './redis-follow.ts'
+import { RedisPattern } from './redis-pattern.ts'
+import { RedisSource } from './redis-source.ts'
+import type { RestoreFlags } from './upload.ts'
 
 /** The flags of `hearsay map import`. */
-export interface ImportFlags extends RestoreFlags {
+export interface ImportFlags extends RestoreFlags, Omit<ImportSettings, 'force'> {
   readonly from: string
-  readonly as: string
-  readonly fromPrefix?: string
-  readonly toPrefix?: string
+  readonly as: RedisFormatName
   readonly match?: string
   readonly follow?: boolean
+  readonly keepOthers?: boolean
   readonly redisCa?: string
   readonly redisCert?: string
   readonly redisKey?: string
@@ -35,9 +36,66 @@ export interface ImportFlags extends RestoreFlags {
 /** Runs `hearsay map import`. */
 export async function importFromRedis(map: string, flags: ImportFlags): Promise<void> {
   await untilInterrupted(async (signal) => {
-    using redis = new RedisSource(flags.from, tlsOf(flags))
-    await new RedisImport(redis, map, flags).run(signal)
+    const plan = await planImport(map, flags)
+    using copier = new RedisCopier(plan)
+    await copyFirst(copier, flags, signal)
+    const { imported, deleted, skipped } = copier.totals
+    if (imported + deleted + skipped + copier.refused.size === 0) throw noMatch(plan, flags)
+    if (flags.follow === true) {
+      if (!copier.isTracking)
+        printLine('Redis does not allow CLIENT TRACKING, so each change makes this command read all keys')
+      printLine(`imported ${plural(imported, 'key')}; following Redis until you press Ctrl-C`)
+      await followRedis(copier, signal)
+    }
+    reportImport(copier.totals, copier.refused.size, flags)
   }).catch(rethrowFileError)
+}
+
+/** Works out from the flags which keys to copy, and what they become. @throws {CliError} */
+export async function planImport(map: string, flags: ImportFlags): Promise<CopyPlan> {
+  const endpoint = new RedisEndpoint(flags.from, tlsOf(flags))
+  const layout = await findLayout(endpoint, flags)
+  const mapImport = new MapImport(layout, endpoint.id)
+  return {
+    endpoint,
+    pattern: flags.match === undefined ? RedisPattern.ofPrefix(layout.prefix) : new RedisPattern(flags.match),
+    mapImport,
+    target: new ImportTarget(map, mapImport, flags),
+    follows: flags.follow === true,
+    keepsOthers: flags.keepOthers === true,
+  }
+}
+
+async function copyFirst(
+  copier: RedisCopier,
+  { overwrite, force, dryRun }: ImportFlags,
+  signal: AbortSignal,
+): Promise<void> {
+  using bar = dryRun === true ? undefined : new ProgressBar() // it would be drawn over the list of changes
+  await copier.copyAll({ overwrite, force, signal, bar })
+}
+
+/** Returns the first of the library's layouts for which Redis has a key. */
+async function findLayout(endpoint: RedisEndpoint, flags: ImportFlags): Promise<RedisLayout> {
+  const layouts = layoutsOf(flags)
+  if (layouts.every(({ prefix }) => prefix === layouts[0].prefix)) return layouts[0]
+  using source = await RedisSource.open(endpoint)
+  for (const layout of layouts) if (await source.has(RedisPattern.ofPrefix(layout.prefix).text)) return layout
+  return layouts[0]
+}
+
+function layoutsOf(flags: ImportFlags): readonly [RedisLayout, ...RedisLayout[]] {
+  if (flags.keyvSetup !== undefined && !isKeyv(flags))
+    throw new CliError(EXIT.usage, '--keyv-setup needs --as keyv or keyv-cache')
+  try {
+    return REDIS_FORMATS[flags.as](flags)
+  } catch (cause) {
+    throw new CliError(EXIT.usage, errorMessage(cause), { cause })
+  }
+}
+
+function isKeyv(flags: ImportFlags): boolean {
+  return flags.as === 'keyv' || flags.as === 'keyv-cache'
 }
 
 function tlsOf({
@@ -52,137 +110,9 @@ function tlsOf({
   return { secureContext: createTlsContext({ ...own, ca: ca === undefined ? undefined : readAuthorities(ca) }) }
 }
 
-/** Each pass reads Redis, and sends the agent a backup of what has changed since the previous pass. */
-class RedisImport {
-  readonly #redis: RedisSource
-  readonly #map: string
-  readonly #flags: ImportFlags
-  readonly #format: RedisFormat
-  readonly #fromPrefix: string
-  readonly #pattern: string
-  readonly #import: MapImport
-  readonly #totals = { imported: 0, deleted: 0, skipped: 0, superseded: 0 }
-  /** The keys that cannot be imported. Each is reported once. */
-  readonly #refused = new Set<string>()
-
-  constructor(redis: RedisSource, map: string, flags: ImportFlags) {
-    this.#redis = redis
-    this.#map = map
-    this.#flags = flags
-    this.#format = REDIS_FORMATS[flags.as] as RedisFormat
-    this.#fromPrefix = fromPrefixOf(this.#format, flags.fromPrefix)
-    this.#pattern = flags.match ?? `${this.#fromPrefix.replaceAll(/[*?[\]\\]/g, '\\$&')}*`
-    this.#import = new MapImport(this.#format.kind, { follows: flags.follow === true, clock: Date })
-    if (this.#format.kind === 'session' && flags.toPrefix !== undefined)
-      throw new CliError(EXIT.usage, 'sessions have no prefix in a map: leave out --to-prefix')
-  }
-
-  async run(signal: AbortSignal): Promise<void> {
-    const flags = this.#flags
-    await this.#redis.connect()
-    const source = JSON.stringify([this.#redis.id, flags.as, this.#pattern, this.#fromPrefix, flags.toPrefix])
-    const hasKeys = await this.#pass(flags, signal, source)
-    if (!hasKeys && this.#refused.size === 0) {
-      const problem = `no key of Redis on ${this.#redis.address} matches "${escapeForTerminal(this.#pattern)}"`
-      throw new CliError(EXIT.notFound, `${problem}: check --from-prefix, and the database in the URL`)
-    }
-    if (flags.follow === true) await this.#follow(signal)
-    this.#report()
-  }
-
-  /** The first interrupt ends this after one more pass, so that it misses no change from before the interrupt. */
-  async #follow(signal: AbortSignal): Promise<void> {
-    process.stderr.write(`imported ${plural(this.#totals.imported, 'key')}; following Redis until you press Ctrl-C\n`)
-    for (let isLast = false; !isLast; ) {
-      isLast = await sleep(PAUSE_MS, false, { signal }).catch(() => true)
-      if (isLast) process.stderr.write('copying the last changes; press Ctrl-C again to stop at once\n')
-      await this.#pass({ ...this.#flags, overwrite: false }, new AbortController().signal)
-    }
-  }
-
-  /** Returns whether it has found anything to send. */
-  async #pass(flags: RestoreFlags, signal: AbortSignal, source?: string): Promise<boolean> {
-    using bar = flags.dryRun === true ? undefined : new ProgressBar()
-    const pages = this.#changes(signal, bar)
-    let first = await pages.next()
-    while (first.value?.length === 0) first = await pages.next()
-    if (first.done === true) return false
-    const reading = new AbortController()
-    async function* all(page: MapRecord[]): AsyncGenerator<MapRecord[]> {
-      try {
-        yield page
-        yield* pages
-      } catch (error) {
-        reading.abort(error) // or the broken upload would be blamed on the agent
-        throw error
-      }
-    }
-    const backup = new Upload(undefined, this.#import.encode(this.#map, all(first.value), source))
-    const { restored, ...result } = await uploadBackup('map', { name: this.#map }, backup, flags, {
-      signal: AbortSignal.any([signal, reading.signal]),
-      bar,
-    })
-    this.#totals.imported += restored
-    for (const name of ['deleted', 'skipped', 'superseded'] as const) this.#totals[name] += result[name]
-    return true
-  }
-
-  async *#changes(signal: AbortSignal, bar: ProgressBar | undefined): AsyncGenerator<MapRecord[], undefined> {
-    for await (const { keys, visited } of this.#redis.scan(this.#pattern)) {
-      bar?.update('reading Redis', visited)
-      yield* this.#read(keys, signal)
-    }
-    // Only a direct read proves that a key is gone, because a scan can miss one that moves within a Redis Cluster.
-    yield* this.#read(
-      this.#import.unseen().map((id) => Buffer.from(id)),
-      signal,
-    )
-    return undefined
-  }
-
-  /** Yields a page even if there are no keys, which keeps the upload alive. */
-  async *#read(keys: Buffer[], signal: AbortSignal): AsyncGenerator<MapRecord[]> {
-    do {
-      signal.throwIfAborted()
-      const entries = await this.#redis.read(keys.splice(-READ_KEYS), this.#import.maxBytes)
-      yield entries.flatMap((entry) => this.#convert(entry) ?? [])
-    } while (keys.length > 0)
-  }
-
-  #convert({ key: bytes, type, value, expiresAt }: RedisEntry): MapRecord | undefined {
-    const id = bytes.toString()
-    const fromPrefix = this.#fromPrefix
-    if (type === 'none') return this.#import.remove(id)
-    if (!isUtf8(bytes)) return this.#refuse(id, 'its name is not UTF-8')
-    if (value === undefined) return this.#refuse(id, `it is a ${type}, and a map holds only strings`)
-    if (!id.startsWith(fromPrefix)) return this.#refuse(id, `it lacks the prefix "${fromPrefix}": set --from-prefix`)
-    try {
-      const [prefix, key] = this.#format.place(id.slice(fromPrefix.length), fromPrefix, this.#flags.toPrefix)
-      return this.#import.add({ id, prefix, key, value, expiresAt })
-    } catch (error) {
-      return this.#refuse(id, errorMessage(error))
-    }
-  }
-
-  #refuse(id: string, reason: string): undefined {
-    const eraseBar = process.stderr.isTTY ? '\r\u001b[K' : ''
-    if (!this.#refused.has(id))
-      process.stderr.write(`${eraseBar}not imported: ${escapeForTerminal(`${id.slice(0, 200)}: ${reason}`)}\n`)
-    this.#refused.add(id)
-    return undefined
-  }
-
-  #report(): void {
-    const { output } = createContext(this.#flags)
-    const { superseded, ...counts } = { ...this.#totals, refused: this.#refused.size }
-    if (output.mode === 'json') output.json({ ...counts, superseded })
-    printCounts(output, counts, this.#flags)
-    if (superseded > 0) {
-      const advice = this.#flags.overwrite === true ? '' : ': add --overwrite to copy them anyway, except sessions'
-      const cause = 'that the map has changed, or may have deleted since an earlier import'
-      const doubt = this.#flags.force === true ? '' : '; --force adds those whose deletion the map may have forgotten'
-      process.stderr.write(`skipped ${plural(superseded, 'key')} ${cause}${advice}${doubt}\n`)
-    }
-    if (counts.refused > 0) throw new CliError(EXIT.partial, `${plural(counts.refused, 'key')} could not be imported`)
-  }
+function noMatch({ endpoint, pattern }: CopyPlan, flags: ImportFlags): CliError {
+  const problem = `no key of Redis on ${endpoint.address} matches "${escapeForTerminal(pattern.text)}"`
+  const mayLackNamespace = isKeyv(flags) && flags.fromPrefix === undefined && flags.keyvSetup === undefined
+  const forKeyv = mayLackNamespace ? '; for Keyv 6 or createKeyv() without a namespace, pass --keyv-setup' : ''
+  return new CliError(EXIT.notFound, `${problem}: check --from-prefix, and the database in the URL${forKeyv}`)
 }

@@ -1,80 +1,95 @@
-import { isIP } from 'node:net'
-import type { ConnectionOptions } from 'node:tls'
-import { errorMessage, escapeForTerminal } from 'hearsay-common'
-import { Cluster, Redis, type RedisOptions } from 'ioredis'
-import { CliError, EXIT } from '../exit-codes.ts'
+import type { RedisValue } from 'hearsay/unstable/admin'
+import { Cluster, type Redis } from 'ioredis'
+import { RedisConnections, type RedisEndpoint } from './redis-endpoint.ts'
 
-/** The deadline of a connection, and of each command. */
-const TIMEOUT_MS = 10_000
 /** How many keys one `SCAN` looks at. */
 const SCAN_COUNT = 1000
+/** How often a key is read, if it comes, goes or changes its type between the commands. */
+const MAX_READS = 10
+/** Redis needs at most this many bytes for an element of a collection, beyond twice its content. */
+const ELEMENT_OVERHEAD = 128
+const EPOCH_FIELDS = ['run_id', 'master_replid', 'cmdstat_flushall', 'cmdstat_flushdb', 'cmdstat_swapdb']
+const WRITE_FIELDS = ['rdb_changes_since_last_save', 'rdb_last_save_time', 'rdb_saves']
+const LENGTH_COMMANDS = { hash: 'hlen', list: 'llen', set: 'scard' } as const
 
-/** What Redis has under a key. Only a string has a `value`. A key that is gone has the type `none`. */
+/** What Redis has under a key. */
 export interface RedisEntry {
   readonly key: Buffer
-  readonly type: string
-  readonly value: Uint8Array | undefined
+  /** Undefined if Redis lacks the key. */
+  readonly value: RedisValue | undefined
   /** In milliseconds since the Unix epoch, by this machine's clock, or `Infinity`. */
   readonly expiresAt: number
 }
 
-/** Reads a Redis server, or all primaries of a Redis Cluster. It writes nothing, and no error contains the password. */
-export class RedisSource implements Disposable {
-  /** The server's host and port. */
-  readonly address: string
-  /** The same with the database. */
-  readonly id: string
-  readonly #options: Omit<RedisOptions, 'replyMapping'> & { readonly host: string; readonly port: number }
-  #client: Redis | Cluster
-  /** Why the connection has failed. ioredis rejects the commands with only "Connection is closed". */
-  #cause: unknown
+/** Which values {@link RedisSource.read} fetches. */
+export interface ReadLimits {
+  readonly maxBytes: number
+  readonly takesCollections: boolean
+}
 
-  /** @throws {CliError} If the URL is invalid. */
-  constructor(url: string, tls: Pick<ConnectionOptions, 'secureContext'> | undefined) {
-    const { isTls, ...target } = parseUrl(url)
-    if (tls !== undefined && !isTls) throw new CliError(EXIT.usage, 'certificates need TLS: use a rediss:// URL')
-    this.address = `${target.host}:${target.port}`
-    this.id = `${this.address}/${target.db}`
-    this.#options = {
-      ...target,
-      ...(isTls && { tls: { ...tls, ...(isIP(target.host) === 0 && { servername: target.host }) } }),
-      protocol: 2,
-      lazyConnect: true,
-      enableReadyCheck: false,
-      connectTimeout: TIMEOUT_MS,
-      commandTimeout: TIMEOUT_MS,
-      retryStrategy: () => null, // a server that has restarted may be empty, which would look like a logout of everyone
-    }
-    this.#client = this.#watch(new Redis({ ...this.#options, db: 0 }))
+/** What `INFO` tells about the data. A field is undefined if a server does not report enough for it. */
+export interface RedisState {
+  /** Changes when a server restarts, or a database is emptied or replaced. Only then can keys vanish all at once. */
+  readonly epoch: string | undefined
+  /** Changes with each write to any key. */
+  readonly writes: string | undefined
+}
+
+type ServerInfo = ReadonlyMap<string, string>
+
+/** Reads a Redis server, or all primaries of a Redis Cluster. It writes nothing, and never reconnects. */
+export class RedisSource implements Disposable {
+  readonly connections: RedisConnections
+  /** The one server, or the primaries that the cluster had at the start. */
+  readonly servers: readonly Redis[]
+  readonly #client: Redis | Cluster
+
+  private constructor(connections: RedisConnections, client: Redis | Cluster) {
+    this.connections = connections
+    this.#client = client
+    this.servers = client instanceof Cluster ? client.nodes('master') : [client]
   }
 
-  connect(): Promise<void> {
-    return this.#guard(async () => {
-      const { host, port, db = 0, ...redisOptions } = this.#options
-      await this.#client.connect()
-      if (db > 0) await this.#client.select(db) // ioredis would stay in database 0 if this failed
-      if (!(await this.#client.info('cluster')).includes('cluster_enabled:1')) return
-      this.#client.disconnect()
-      const options = {
-        redisOptions,
-        lazyConnect: true,
-        clusterRetryStrategy: () => null,
-        slotsRefreshTimeout: TIMEOUT_MS,
+  /** @throws {RedisError} */
+  static async open(endpoint: RedisEndpoint): Promise<RedisSource> {
+    const connections = new RedisConnections(endpoint)
+    try {
+      const source = new RedisSource(connections, await connections.guard(() => connections.toDatabase()))
+      await source.inspect() // a server lists its commands only once it has run them
+      return source
+    } catch (error) {
+      connections[Symbol.dispose]()
+      throw error
+    }
+  }
+
+  /** @throws {RedisError} If a scan of the servers could miss keys, or find outdated ones. */
+  inspect(): Promise<RedisState> {
+    return this.connections.guard(async () => {
+      const infos = await Promise.all(this.servers.map(async (server) => parseInfo(await server.info('all'))))
+      if (infos.some((info) => info.get('loading') === '1')) throw new Error('it is still loading its data')
+      if (infos.some((info) => info.get('master_link_status') === 'down'))
+        throw new Error('it is a replica that has lost its primary')
+      if (this.#client instanceof Cluster) await this.#checkPrimaries(infos)
+      const join = (fields: readonly string[], needed: string): string | undefined => {
+        const values = infos.map((info) => fields.map((field) => info.get(field)).join(' '))
+        return infos.every((info) => info.has(needed)) ? values.sort().join() : undefined
       }
-      this.#client = this.#watch(new Cluster([{ host, port }], options))
-      await this.#client.connect()
+      return { epoch: join(EPOCH_FIELDS, 'cmdstat_info'), writes: join(WRITE_FIELDS, 'rdb_changes_since_last_save') }
     })
   }
 
   /** Lists the keys that match a pattern. A key can appear twice. `visited` is roughly the fraction of all keys so far. */
   async *scan(pattern: string): AsyncGenerator<{ readonly keys: Buffer[]; readonly visited: number }> {
-    const servers = this.#client instanceof Cluster ? this.#client.nodes('master') : [this.#client]
+    const { servers, connections } = this
     for (const [done, server] of servers.entries()) {
-      const size = await this.#guard(() => server.dbsize())
+      const size = await connections.guard(() => server.dbsize())
       let cursor = '0'
       let visited = 0
       do {
-        const [next, keys] = await this.#guard(() => server.scanBuffer(cursor, 'MATCH', pattern, 'COUNT', SCAN_COUNT))
+        const [next, keys] = await connections.guard(() =>
+          server.scanBuffer(cursor, 'MATCH', pattern, 'COUNT', SCAN_COUNT),
+        )
         cursor = next.toString()
         visited += SCAN_COUNT
         yield { keys, visited: (done + Math.min(1, visited / Math.max(1, size))) / servers.length }
@@ -82,85 +97,101 @@ export class RedisSource implements Disposable {
     }
   }
 
-  /** Reads keys. A value that is longer than `maxBytes` is cut after one more byte. */
-  read(keys: readonly Buffer[], maxBytes: number): Promise<RedisEntry[]> {
-    const client = this.#client
-    const unlessWrongType = (error: Error): undefined => {
-      if (!error.message.startsWith('WRONGTYPE')) throw error
-      return undefined
-    }
-    const readOne = async (key: Buffer): Promise<RedisEntry> => {
-      const [type, value, ttlMs] = await Promise.all([
-        client.type(key),
-        client.getrangeBuffer(key, 0, maxBytes).catch(unlessWrongType),
-        client.pttl(key),
-      ])
-      // GETRANGE gives an empty string for a missing key, so a key that came or went between the commands needs a check.
-      const isUncertain = type === 'string' && value?.length === 0 && (await client.strlen(key)) > 0
-      if (isUncertain || (type === 'none' && ttlMs !== -2)) return readOne(key)
-      if (ttlMs === -2) return { key, type: 'none', value: undefined, expiresAt: 0 }
-      return {
-        key,
-        type,
-        value: type === 'string' ? value : undefined,
-        expiresAt: ttlMs < 0 ? Infinity : Date.now() + ttlMs,
-      }
-    }
-    return this.#guard(() => Promise.all(keys.map(readOne)))
+  /** Returns whether any key matches a pattern. */
+  async has(pattern: string): Promise<boolean> {
+    for await (const { keys } of this.scan(pattern)) if (keys.length > 0) return true
+    return false
+  }
+
+  /** Reads keys. Of a value that is far above the limit, it fetches only the size. */
+  read(keys: readonly Buffer[], limits: ReadLimits): Promise<RedisEntry[]> {
+    return this.connections.guard(() =>
+      Promise.all(
+        keys.map(async (key) => {
+          for (let reads = 0; reads < MAX_READS; reads++) {
+            const entry = await this.#tryToRead(key, limits)
+            if (entry !== undefined) return entry
+          }
+          throw new Error('a key keeps changing while it is read')
+        }),
+      ),
+    )
   }
 
   [Symbol.dispose](): void {
-    this.#client.disconnect()
+    this.connections[Symbol.dispose]()
   }
 
-  #watch<Client extends Redis | Cluster>(client: Client): Client {
-    client.on('error', (error: unknown) => (this.#cause ??= error))
-    return client
+  /** Each primary reports slots, so the sum is too small if another server has taken some over. */
+  async #checkPrimaries(infos: readonly ServerInfo[]): Promise<void> {
+    const slots = await Promise.all(this.servers.map(async (server) => ownSlotsOf(await server.cluster('NODES'))))
+    const isComplete = slots.reduce((sum, count) => sum + count, 0) === 16_384
+    if (!isComplete || infos.some((info) => info.get('role') !== 'master'))
+      throw new Error('the primaries of its cluster are changing, or do not serve all slots')
   }
 
-  /** The error has no `cause`, because ioredis attaches the failed command, and a server may quote its arguments. */
-  async #guard<T>(work: () => Promise<T>): Promise<T> {
-    try {
-      return await work()
-    } catch (error) {
-      const { password } = this.#options
-      const cause = this.#cause ?? error
-      const text = errorMessage(cause instanceof AggregateError ? cause.errors[0] : cause).split(
-        ', with args',
-        1,
-      )[0] as string
-      const problem = escapeForTerminal(password ? text.replaceAll(password, '***') : text)
-      throw new CliError(EXIT.failed, `cannot read Redis on ${this.address}: ${problem}`)
+  /** Returns undefined if the replies contradict each other. A transaction would need more permissions. */
+  async #tryToRead(key: Buffer, { maxBytes, takesCollections }: ReadLimits): Promise<RedisEntry | undefined> {
+    const client = this.#client
+    const [type, bytes, ttlMs] = await Promise.all([
+      client.type(key),
+      client.getrangeBuffer(key, 0, maxBytes).catch(unlessWrongType),
+      client.pttl(key),
+    ])
+    if (ttlMs === -2) return { key, value: undefined, expiresAt: 0 }
+    const expiresAt = ttlMs < 0 ? Infinity : Date.now() + ttlMs
+    if (type === 'none') return undefined
+    if (type === 'string') {
+      // GETRANGE gives an empty string for a missing key.
+      const isTorn =
+        bytes === undefined || (bytes.length === 0 && (await client.strlen(key).catch(unlessWrongType)) !== 0)
+      return isTorn
+        ? undefined
+        : { key, value: bytes.length > maxBytes ? { type: 'large' } : { type, bytes }, expiresAt }
     }
+    if (!takesCollections || (type !== 'hash' && type !== 'list' && type !== 'set'))
+      return { key, value: { type: 'other', name: type }, expiresAt }
+    const value = await this.#readCollection(key, type, maxBytes).catch(unlessWrongType)
+    return value && { key, value, expiresAt }
+  }
+
+  async #readCollection(key: Buffer, type: 'hash' | 'list' | 'set', maxBytes: number): Promise<RedisValue | undefined> {
+    const client = this.#client
+    // The length comes first, because measuring a collection blocks Redis for a time that grows with it.
+    const length = await client[LENGTH_COMMANDS[type]](key)
+    if (length > maxBytes / 2) return { type: 'large' }
+    const memory = (await client.memory('USAGE', key, 'SAMPLES', 0)) ?? 0
+    if (memory > 2 * maxBytes + length * ELEMENT_OVERHEAD) return { type: 'large' }
+    const items = await this.#readItems(key, type)
+    return items.length === 0 ? undefined : { type, items }
+  }
+
+  #readItems(key: Buffer, type: 'hash' | 'list' | 'set'): Promise<Buffer[]> {
+    if (type === 'list') return this.#client.lrangeBuffer(key, 0, -1)
+    if (type === 'set') return this.#client.smembersBuffer(key)
+    // For the lowercase name, ioredis would build an object, and garble the fields that are not UTF-8.
+    return this.#client.callBuffer('HGETALL', key) as Promise<Buffer[]>
   }
 }
 
-/** No error quotes the URL, because it may contain a password. */
-function parseUrl(text: string): {
-  isTls: boolean
-  host: string
-  port: number
-  db: number
-  username: string
-  password: string
-} {
-  try {
-    const { protocol, hostname, port, pathname, username, password, search, hash } = new URL(text)
-    if (/^rediss?:$/.test(protocol) && hostname !== '' && /^(?:\/\d{0,9})?$/.test(pathname) && search + hash === '')
-      return {
-        isTls: protocol === 'rediss:',
-        host: hostname.replace(/^\[(.*)\]$/, '$1'),
-        port: Number(port || 6379),
-        db: Number(pathname.slice(1)),
-        username: decodeURIComponent(username),
-        password: decodeURIComponent(password),
-      }
-  } catch {
-    // reported below
-  }
-  const form = 'redis[s]://[[USER]:PASSWORD@]HOST[:PORT][/DATABASE]'
-  throw new CliError(
-    EXIT.usage,
-    `the Redis URL must be ${form}, with special characters in the password percent-encoded`,
-  )
+function unlessWrongType(error: Error): undefined {
+  if (!error.message.startsWith('WRONGTYPE')) throw error
+  return undefined
+}
+
+function parseInfo(text: string): ServerInfo {
+  const lines = text.split('\r\n').filter((line) => line.includes(':'))
+  return new Map(lines.map((line) => [line.slice(0, line.indexOf(':')), line.slice(line.indexOf(':') + 1)]))
+}
+
+/** Counts the slots of the server that has answered `CLUSTER NODES`. */
+function ownSlotsOf(nodes: unknown): number {
+  const own = String(nodes)
+    .split('\n')
+    .find((line) => line.includes('myself'))
+  const ranges = (own ?? '').trim().split(' ').slice(8)
+  return ranges
+    .filter((range) => !range.startsWith('[')) // a slot that is moving is listed a second time
+    .map((range) => range.split('-').map(Number))
+    .reduce((sum, [first = 0, last = first]) => sum + last - first + 1, 0)
 }

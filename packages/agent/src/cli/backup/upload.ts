@@ -63,7 +63,7 @@ export async function uploadBackup(
   selector: Selector,
   backup: Upload,
   flags: RestoreFlags,
-  { signal, bar }: { readonly signal: AbortSignal; readonly bar: ProgressBar | undefined },
+  { signal, bar }: { readonly signal: AbortSignal; readonly bar: Pick<ProgressBar, 'update'> | undefined },
 ): Promise<UploadResult> {
   const { client, output } = createContext(flags)
   const { overwrite, force, prefix, key, dryRun } = flags

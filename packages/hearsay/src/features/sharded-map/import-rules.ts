@@ -1,12 +1,17 @@
 /** Decides what a record of an import changes. README.md states the rules. */
 import { sameBytes } from 'hearsay-common'
 import { Entry } from './protocol/entry.ts'
-import { grantsAccess, type ImportMark, isSession, isTombstone, labelOf } from './protocol/label.ts'
+import { type EntryClass, grantsAccess, type ImportMark, isSession, isTombstone, labelOf } from './protocol/label.ts'
 import { tombstone } from './protocol/tombstones.ts'
 import type { Decision, Situation } from './restore-rules.ts'
 
 /** Two readings of one expiry time differ by less than this. */
-const JITTER_MS = 1000
+export const JITTER_MS = 1000
+
+/** Returns whether a logout in the other database ends an entry of a class, even if the application has changed it. */
+export function endsAtLogout(entryClass: EntryClass): boolean {
+  return isSession(entryClass) || entryClass === 'credential'
+}
 
 /** Applies the rules of an import. */
 export function decideImport(situation: Situation): Decision {
@@ -19,7 +24,7 @@ export function decideImport(situation: Situation): Decision {
   const mayOverwrite = overwrites && !grantsAccess(record.label.class) && !grantsAccess(current?.label.class)
   if (mayOverwrite) return write(situation)
   if (current !== undefined) return keep(situation, current)
-  if (found?.label.class === 'cleared') return isForced ? write(situation) : { outcome: 'cleared' }
+  if (found?.label.class === 'cleared') return overwrites && isForced ? write(situation) : { outcome: 'cleared' }
   if (state === 'changed') return { outcome: 'removed' }
   return shard.hasForgottenChange && !isForced ? { outcome: 'uncertain' } : write(situation)
 }
@@ -28,7 +33,7 @@ export function decideImport(situation: Situation): Decision {
 function decideRemoval({ record, current, version, now }: Situation): Decision {
   if (current === undefined) return { outcome: 'noted' }
   const { class: entryClass, imported } = current.label
-  const isLogout = record.label.class === 'logout' && (isSession(entryClass) || entryClass === 'credential')
+  const isLogout = record.label.class === 'logout' && endsAtLogout(entryClass)
   if (isLogout) return { outcome: 'deleted', entry: tombstone(record.label, version, now, current.expiresAt) }
   return imported?.state === 'imported' ? { outcome: 'deleted', entry: undefined } : { outcome: 'noted' }
 }

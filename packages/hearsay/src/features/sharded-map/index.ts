@@ -33,8 +33,16 @@ export type * from './api.ts'
 export { type CallOptions, MAX_TIMEOUT_MS, SLOW_MS } from './client.ts'
 export { MAP_BACKUP, type MapRecord } from './backup-records.ts'
 export { type Sum, usesOf } from './count.ts'
+export { endsAtLogout, JITTER_MS } from './import-rules.ts'
 export { MAX_COPIED_BYTES } from './protocol/entry.ts'
-export { type EntryClass, type ImportMark, isSession, type Label, labelOf } from './protocol/label.ts'
+export {
+  type EntryClass,
+  type ImportMark,
+  isSession,
+  type Label,
+  labelOf,
+  MAX_IMPORTED_KEY_LENGTH,
+} from './protocol/label.ts'
 export type { ScannedEntry } from './scan.ts'
 export type { OpenShardedMap } from './sharded-map.ts'
 export * from './stores.ts'

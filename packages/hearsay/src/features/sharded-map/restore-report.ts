@@ -60,7 +60,7 @@ export class RestoreReport {
       changed: `that had changed (${OVERWRITE} replaces them, ${exception})`,
       removed: `that had been deleted or evicted (${toAddRemoved})`,
       loggedOut: 'that a logout or the use of a one-time code had ended',
-      cleared: `that clear() had ended (add them with ${this.#isImport ? FORCE : both})`,
+      cleared: `that clear() had ended (add them with ${both})`,
       uncertain: `that may have been lost or deleted, because their shards have removed keys since (${FORCE} adds them, and may undo deletions and logouts)`,
       full: `for which it has no room (${FULL_ADVICE}; then run this again)`,
     }

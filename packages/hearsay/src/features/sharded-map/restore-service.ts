@@ -108,7 +108,8 @@ class Restorer {
     if (kind !== 'import' || codecName === 'structured' || isTombstone(record.label.class))
       return { ...record, expiresAt }
     const imported = decodeValue(resolveCodec('structured'), record.value, 'an imported value')
-    return { ...record, expiresAt, value: encodeValue(codec, imported).slice() }
+    const value = imported instanceof Set && codecName === 'json' ? [...imported] : imported // JSON would drop the members
+    return { ...record, expiresAt, value: encodeValue(codec, value).slice() }
   }
 
   /** An ordinary write makes room by evicting other entries, but a restored session must not displace a live one. */

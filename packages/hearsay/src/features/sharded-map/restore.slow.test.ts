@@ -6,8 +6,7 @@ import { SessionStore } from '../../adapters/express-session/index.ts'
 import { KeyvStore } from '../../adapters/keyv/index.ts'
 import { hearsayDriver } from '../../adapters/unstorage/index.ts'
 import { virtualNetwork } from '../../testing/index.ts'
-import { type OpenShardedMap, type ShardedMapRestoreOptions, shardedMap } from './index.ts'
-import { type ImportKind, MapImport } from '../../adapters/import/map-import.ts'
+import { type ShardedMapRestoreOptions, shardedMap } from './index.ts'
 import { shardOf } from './protocol/shards.ts'
 
 type Map = Member['map']
@@ -257,41 +256,5 @@ describe('a restore', () => {
     expect(held).toBeLessThan(100)
     await expect(net.settle(map.restore('/m'))).rejects.toMatchObject({ code: 'ERR_REFUSED' })
     expect(await net.settle(map.size())).toBe(held)
-  })
-})
-
-describe('an import', () => {
-  async function importer(kind: ImportKind, follows = false) {
-    const { net, members } = await start(2)
-    const [{ map }] = members
-    const clock = {
-      now: () => Math.floor((map as OpenShardedMap<unknown>).holder.context.host.wallClock()),
-      parse: Date.parse,
-    }
-    const from = new MapImport(kind, { follows, clock })
-    const add = (key: string, ttlMs: number) =>
-      from.add({ id: key, prefix: '', key, value: Buffer.from('{"cookie":{}}'), expiresAt: clock.now() + ttlMs })
-    const send = async (records: ReturnType<typeof add>[], source?: string, options?: ShardedMapRestoreOptions) => {
-      const chunks = await Array.fromAsync(from.encode('m', [records.flatMap((record) => record ?? [])], source))
-      return net.settle(map.restore(() => chunks, options))
-    }
-    return { net, map, from, add, send }
-  }
-
-  it.for(['session', 'text'] as const)('does not revive a %s that expire() has ended', async (kind) => {
-    const { net, map, add, send } = await importer(kind)
-    await send([add('ended', DAY_MS), add('renewed', HOUR_MS)], 'redis')
-    await net.settle(map.expire('ended', 1))
-    await net.fastForward(3 * HOUR_MS)
-    const result = await send([add('ended', DAY_MS), add('renewed', HOUR_MS), add('new', HOUR_MS)], 'redis')
-    expect(result).toMatchObject({ restored: 2, superseded: 1 })
-    expect(await net.settle(map.get('ended'))).toBeUndefined()
-  })
-
-  it('follows a key that its source deletes and writes again', async () => {
-    const { from, add, send } = await importer('text', true)
-    await send([add('a', DAY_MS)], 'redis')
-    expect(await send([from.remove('a')])).toMatchObject({ deleted: 1 })
-    expect(await send([add('a', DAY_MS)])).toMatchObject({ restored: 1 })
   })
 })

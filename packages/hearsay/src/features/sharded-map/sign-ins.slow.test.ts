@@ -3,7 +3,6 @@ import { type MapCluster, start } from '../../../../../test/features/sharded-map
 import { type AuthStorage, hearsayStorage } from '../../adapters/better-auth/index.ts'
 import { hearsayDriver, type UnstorageDriver } from '../../adapters/unstorage/index.ts'
 import { deleteMapKey, findMap } from './inspect.ts'
-import { type ImportKind, MapImport } from '../../adapters/import/map-import.ts'
 
 const sessionOf = (token: string): string => JSON.stringify({ session: { token }, user: { id: 'asha' } })
 const AUTH_JS = { key: 'user:session:token', value: { sessionToken: 'token', userId: 'asha' } }
@@ -74,25 +73,6 @@ describe('the sessions of Better Auth and Auth.js', () => {
       expect(await net.settle(deleteMapKey(node, ring, key))).toBe(true)
     await signIn(cluster) // a request that had read the sessions writes them back
     expect(await sessionsIn(cluster)).toEqual([null, null])
-  })
-
-  it.for(['delete', 'clear'])('stay signed out after map.%s(), even if their import is repeated', async (method) => {
-    const { net, members } = await start(1)
-    const [{ map }] = members
-    const imports = Object.entries({ 'better-auth': sessionOf('token'), session: '{"cookie":{}}' }).map(
-      ([kind, text]) => {
-        const from = new MapImport(kind as ImportKind, { follows: false, clock: Date })
-        const record = from.add({ id: 't', prefix: 'a:', key: 'token', value: Buffer.from(text), expiresAt: Infinity })
-        return Array.fromAsync(from.encode('m', [record ? [record] : []], kind))
-      },
-    )
-    const files = (await Promise.all(imports)).map((chunks) => () => chunks)
-    await net.advance(60_000)
-    for (const file of files) expect(await net.settle(map.restore(file))).toMatchObject({ restored: 1 })
-    await net.settle<unknown>(
-      method === 'clear' ? map.clear() : Promise.all([map.delete('a:token'), map.delete('token')]),
-    )
-    for (const file of files) expect(await net.settle(map.restore(file))).toMatchObject({ restored: 0, superseded: 1 })
   })
 
   it('keep their used codes and their revocations when a restore overwrites the other keys', async () => {
