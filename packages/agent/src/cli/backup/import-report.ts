@@ -5,21 +5,29 @@ import type { Totals } from './import-target.ts'
 import { printCounts, type RestoreFlags } from './upload.ts'
 
 /** Prints the totals of an import. @throws {CliError} If the map lacks a key that it should have. */
-export function reportImport({ superseded, uncertain, ...done }: Totals, refused: number, flags: RestoreFlags): void {
+export function reportImport(totals: Totals, refused: number, flags: RestoreFlags): void {
   const { output } = createContext(flags)
-  const counts = { ...done, refused }
+  const { imported, deleted, skipped, superseded, uncertain } = totals
+  const counts = { imported, deleted, skipped, refused }
   if (output.mode === 'json') output.json({ ...counts, superseded })
   printCounts(output, counts, flags)
-  if (superseded > uncertain) {
-    const advice =
-      flags.overwrite === true ? '' : ': add --overwrite to copy them anyway, except sessions and one-time codes'
-    printLine(`skipped ${plural(superseded - uncertain, 'key')} that the application has changed or deleted${advice}`)
-  }
+  explainSkipped(totals, flags)
   const failures = [
     ...(uncertain > 0 ? [describeUncertain(uncertain)] : []),
     ...(refused > 0 ? [`${plural(refused, 'key')} could not be imported`] : []),
   ]
   if (failures.length > 0) throw new CliError(EXIT.partial, failures.join('; '))
+}
+
+/** Prints which of the application's changes have kept keys out of the map, and how to undo them. */
+export function explainSkipped({ superseded, cleared, uncertain }: Totals, { overwrite }: RestoreFlags): void {
+  const changed = superseded - cleared - uncertain
+  const advice = overwrite === true ? '' : ': add --overwrite to copy them anyway, except sessions and one-time codes'
+  if (changed > 0) printLine(`skipped ${plural(changed, 'key')} that the application has changed or deleted${advice}`)
+  if (cleared > 0)
+    printLine(
+      `skipped ${plural(cleared, 'key')} that clear() has ended: add --overwrite and --force to copy them anyway`,
+    )
 }
 
 /** Explains why the map has left out keys that it lacks. */

@@ -19,6 +19,8 @@ export interface Totals {
   readonly skipped: number
   /** The skipped keys that the application has changed or deleted, or may have deleted. */
   readonly superseded: number
+  /** Those among them that `clear()` has ended. */
+  readonly cleared: number
   /** Those among them that the map lacks without knowing why. */
   readonly uncertain: number
 }
@@ -101,7 +103,14 @@ export class ImportTarget {
     })
     const { restored: imported, deleted, skipped, superseded, leftOut } = result
     this.#check = { ...this.#check, keys: Math.max(0, this.#check.keys - deleted, imported) }
-    return { imported, deleted, skipped, superseded, uncertain: leftOut?.uncertain ?? 0 }
+    return {
+      imported,
+      deleted,
+      skipped,
+      superseded,
+      cleared: leftOut?.cleared ?? 0,
+      uncertain: leftOut?.uncertain ?? 0,
+    }
   }
 
   async #client(): Promise<AgentClient> {

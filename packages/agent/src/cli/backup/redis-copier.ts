@@ -13,7 +13,7 @@ import { type RedisEntry, RedisSource } from './redis-source.ts'
 
 /** How many values are read at once. Each can have 1 MiB. */
 const READ_KEYS = 100
-const NOTHING: Totals = { imported: 0, deleted: 0, skipped: 0, superseded: 0, uncertain: 0 }
+const NOTHING: Totals = { imported: 0, deleted: 0, skipped: 0, superseded: 0, cleared: 0, uncertain: 0 }
 
 /** What a {@link RedisCopier} copies, and where to. */
 export interface CopyPlan {
@@ -185,12 +185,13 @@ export class RedisCopier implements Disposable {
 
   #count(done: Totals, isFresh: boolean): void {
     const { imported, deleted } = this.totals
-    const { skipped, superseded, uncertain } = isFresh ? NOTHING : this.totals
+    const { skipped, superseded, cleared, uncertain } = isFresh ? NOTHING : this.totals
     this.totals = {
       imported: imported + done.imported,
       deleted: deleted + done.deleted,
-      skipped: skipped + done.skipped,
+      skipped: skipped + (this.#hasPassed ? done.superseded : done.skipped), // not those that it has imported itself
       superseded: superseded + done.superseded,
+      cleared: cleared + done.cleared,
       uncertain: uncertain + done.uncertain,
     }
   }

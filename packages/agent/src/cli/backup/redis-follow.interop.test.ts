@@ -69,6 +69,7 @@ describe('hearsay map import --follow', { timeout: 90_000 }, () => {
       await redis.del(IDS.map((id) => `sess:${id}`))
       await becomes(store, [undefined, undefined, undefined])
       expect(await follower.interrupt()).toBe(0)
+      expect(follower.output).toContain('imported\t4\ndeleted\t3\nskipped\t0\n')
     })
 
     it.for([['flushall'], ['swapdb', '0', '1']])(

@@ -12,7 +12,7 @@ import { CliError, EXIT } from '../exit-codes.ts'
 import { ProgressBar } from '../output/progress.ts'
 import { rethrowFileError } from '../store/file-errors.ts'
 import { untilInterrupted } from '../until-interrupted.ts'
-import { printLine, reportImport } from './import-report.ts'
+import { explainSkipped, printLine, reportImport } from './import-report.ts'
 import { ImportTarget } from './import-target.ts'
 import { type CopyPlan, RedisCopier } from './redis-copier.ts'
 import { RedisEndpoint } from './redis-endpoint.ts'
@@ -42,6 +42,7 @@ export async function importFromRedis(map: string, flags: ImportFlags): Promise<
     const { imported, deleted, skipped } = copier.totals
     if (imported + deleted + skipped + copier.refused.size === 0) throw noMatch(plan, flags)
     if (flags.follow === true) {
+      explainSkipped(copier.totals, flags)
       if (!copier.isTracking)
         printLine('Redis does not allow CLIENT TRACKING, so each change makes this command read all keys')
       printLine(`imported ${plural(imported, 'key')}; following Redis until you press Ctrl-C`)

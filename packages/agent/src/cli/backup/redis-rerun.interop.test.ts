@@ -61,6 +61,14 @@ describe('a second run of hearsay map import', { timeout: 60_000 }, () => {
     expect(await next.get('active-sessions-asha')).toContain('"b"')
   })
 
+  it('says how to import the sessions again that clear() has ended after a rehearsal', async () => {
+    const { url, run, map, carts } = await imported()
+    await map.clear()
+    expect((await run(url, 'connect-redis')).stderr).toMatch(/^skipped 3 keys that clear.*--overwrite and --force/)
+    await run(url, 'connect-redis', '--overwrite', '--force')
+    expect(await carts()).toEqual(['old', 'old', 'old'])
+  })
+
   it('deletes the earlier value of a key that it can no longer import', async () => {
     const [{ redis, url }, { run, map }] = await Promise.all([startRedis(), startCluster()])
     await redis.set('plan', '1')
