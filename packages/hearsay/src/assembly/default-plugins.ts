@@ -13,7 +13,7 @@ import { topics, type RetentionOptions } from '../features/topics/index.ts'
 import type { BaseNodeOptions } from '../node/api.ts'
 import type { AnyPlugin } from '../node/plugin.ts'
 import { dataDirectory } from '../plugin-api/data-directory.ts'
-import { storedCopies } from '../plugin-api/stored-copies/index.ts'
+import { servedCopies } from '../plugin-api/stored-copies/serving.ts'
 import { rendezvous } from '../replication/rendezvous/index.ts'
 
 /** The options of `createNode()` that configure the default plugins. */
@@ -81,6 +81,6 @@ export function defaultPlugins(options: DefaultPluginOptions & BaseNodeOptions):
     reputation(options.reputation),
     rpc(),
     evidence(),
-    ...(options.dataDir === undefined ? [] : [dataDirectory, storedCopies]),
+    ...(options.dataDir === undefined ? [] : [dataDirectory, servedCopies]),
   ]
 }

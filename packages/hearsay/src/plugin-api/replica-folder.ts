@@ -5,7 +5,7 @@ import type { ClosableStorage } from '../host/host.ts'
 import type { Context } from './context.ts'
 import { admitFolder, openDurableFolder } from './durable-folder.ts'
 import { openSecretCopy } from './shared-folder.ts'
-import { storedCopies } from './stored-copies/index.ts'
+import { servedCopies } from './stored-copies/serving.ts'
 
 /** The folder that keeps a store or a CRDT. */
 export interface ReplicaFolder {
@@ -53,7 +53,7 @@ export function defaultFolder(
       } catch (error) {
         throw fileError(error, path)
       }
-      return context.use(storedCopies).claim(folderName, () => openSecretCopy(host, path, onFailure))
+      return context.use(servedCopies).claim(folderName, () => openSecretCopy(host, path, onFailure))
     },
   }
 }
