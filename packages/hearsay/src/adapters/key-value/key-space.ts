@@ -58,7 +58,7 @@ export class KeySpace {
   getEntry(key: string): Promise<{ readonly value: unknown; readonly label: Label } | undefined> {
     const name = this.#nameOf(key)
     return this.#map.use(async (map) => {
-      const entry = await map.peek(name, this.#limits, this.#options.evicts)
+      const entry = await map.peek(name, this.#limits, true)
       return entry && { value: unwrap(name, entry.value), label: entry.label }
     })
   }
