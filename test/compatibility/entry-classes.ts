@@ -19,8 +19,8 @@ export interface Adapters {
 
 export const MAPS = ['main', 'cache', 'limits'] as const
 const DAY_MS = 86_400_000
-export const COOKIE = { originalMaxAge: 7 * DAY_MS }
-export const AUTH_SESSION = JSON.stringify({ session: { token: 'token', userId: 'asha' } })
+export const COOKIE: { readonly originalMaxAge: number } = { originalMaxAge: 7 * DAY_MS }
+export const AUTH_SESSION: string = JSON.stringify({ session: { token: 'token', userId: 'asha' } })
 export const fastifySession = (generation: string): object => ({
   cookie: COOKIE,
   user: 'asha',

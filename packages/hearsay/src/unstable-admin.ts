@@ -54,7 +54,7 @@ export { describeRings, type RingDescription, type RingParticipant } from './fea
 export { shardOf } from './core/placement.ts'
 export { compileExpression } from './features/serf/re2.ts'
 export { ExpressionBudget } from './features/serf/expression-budget.ts'
-export type { MapRecord } from './features/sharded-map/backup-records.ts'
+export type { MapRecord } from './features/sharded-map/map-record.ts'
 export { JITTER_MS } from './features/sharded-map/import-rules.ts'
 export {
   AmbiguousLayoutError,

@@ -30,8 +30,8 @@ const TOGETHER_MS = 10 * SECOND
 const QUIET_MS = 8 * SECOND
 /** The longest time until a member tries its failed disk again. */
 const RETRY_MS = 4 * SECOND
-/** More changes of a shard's owner than its version vector remembers. */
-const RESTARTS = 13
+/** More changes of a shard's owner than its lineage remembers. */
+const RESTARTS = 17
 
 /** The worlds with data directories. */
 export type DiskWorld = keyof typeof LAYOUTS

@@ -110,3 +110,42 @@ describe('a refused update of cache-manager', () => {
     expect(await net.settle(keyv.get('prices'))).toBe('small')
   })
 })
+
+describe('a login from an empty session that is evicted meanwhile', () => {
+  const ANONYMOUS = { cookie: COOKIE, __fastifySessionMetadata: { generation: 'id' } }
+  type Login = (store: SessionStore, loaded: object) => Promise<void>
+  const logins: [string, Login][] = [
+    ['the loaded object', (store, loaded) => store.set('id', Object.assign(loaded, { user: 'asha' }))],
+    [
+      "Fastify's copy",
+      (store) =>
+        store.compareAndSet('id', 'id', {
+          cookie: COOKIE,
+          user: 'asha',
+          __fastifySessionMetadata: { generation: 'next' },
+        }),
+    ],
+  ]
+
+  describe.for([false, true])('with a logout in between: %s', (isLoggedOut) => {
+    it.for(logins)('saves %s unless it was logged out', async ([, logIn]) => {
+      const { net, members } = await startSmall(1)
+      const [{ map }] = members
+      const store = new SessionStore(map)
+      await net.settle(store.set('id', ANONYMOUS))
+      const flooded = Promise.withResolvers<void>()
+      const request = new Promise((resolve) =>
+        store.get('id', (_, loaded) =>
+          resolve(flooded.promise.then(() => logIn(store, loaded as object)).catch(String)),
+        ),
+      )
+      for (const round of range(50, 'guest'))
+        await net.settle(Promise.all(range(100, `${round}-`).map((id) => store.set(id, { cookie: COOKIE }))))
+      expect(await net.settle(map.get('id'))).toBeUndefined()
+      if (isLoggedOut) await net.settle(store.destroy('id'))
+      flooded.resolve()
+      await net.settle(request)
+      expect(await net.settle(store.get('id'))).toEqual(isLoggedOut ? null : expect.objectContaining({ user: 'asha' }))
+    })
+  })
+})

@@ -1,4 +1,5 @@
 import type { RestoreResult, StoredChange, StoredEntry, StoreDifference, StoreInfo } from 'hearsay'
+import type { ShardedMapRestoreResult } from 'hearsay/plugins'
 import type { ComparisonInfo, KeyDifference, LastWrite, RestoreChange } from 'hearsay/unstable/admin'
 import { type PayloadLine, payloadLine, SCHEMA, type Versioned } from './responses.ts'
 
@@ -67,7 +68,7 @@ export interface KeyDifferenceLine extends Pick<KeyDifference, 'key'> {
 export type RestoreLine =
   | { readonly type: 'progress'; readonly records: number; readonly totalRecords: number }
   | ({ readonly type: 'change' } & RestoreChange)
-  | ({ readonly type: 'done' } & RestoreResult)
+  | ({ readonly type: 'done' } & RestoreResult & Partial<Pick<ShardedMapRestoreResult, 'leftOut' | 'explanation'>>)
   | { readonly type: 'error'; readonly code: string; readonly message: string }
 
 /** `POST store/accept-data-loss`. */

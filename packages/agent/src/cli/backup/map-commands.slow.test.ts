@@ -52,7 +52,12 @@ describe('hearsay map backup and restore', () => {
     expect(await copy.getEntry('user/7')).toMatchObject({ value: { seats: 7 }, ttlMs: expect.closeTo(550_000, -5.1) })
 
     await Promise.all([plans.delete('user/1'), plans.set('user/2', 'new')])
-    expect((await run('restore', 'plans', file)).stderr).toMatch(/^skipped 2 keys .* add --overwrite/)
+    expect(await run('restore', 'plans', file)).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(
+        /restored 0 keys, already has 2998, and left out 1 key that had changed \(--overwrite/,
+      ),
+    })
     expect((await run('restore', 'plans', file, '--overwrite', '--key', 'user/1', '--dry-run')).stdout).toBe(
       'added\tuser/1\n',
     )

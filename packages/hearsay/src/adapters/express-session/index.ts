@@ -56,6 +56,8 @@ interface Stored {
   readonly version?: number | undefined
   /** The generation that the stored session must still have for a save to succeed. Unknown for a new session. */
   readonly generation?: number | undefined
+  /** Set if the session was empty: when it was loaded, on the clock that the map's members share. */
+  readonly emptyAt?: number | undefined
   /** The cookie's `expires` at the time when the session was loaded, in milliseconds since the Unix epoch. */
   readonly cookieExpiry?: number | undefined
 }
@@ -150,6 +152,8 @@ export class SessionStore extends Store {
    * the new session.
    */
   readonly #missed = new AsyncLocalStorage<string>()
+  /** The state of the empty session that the current request has loaded. Fastify copies that session into a new object. */
+  readonly #loadedEmpty = new AsyncLocalStorage<Stored>()
   /** How long a session that only the other side of a partition has may still last. */
   #longestTtlMs: number
 
@@ -190,7 +194,9 @@ export class SessionStore extends Store {
     const onLoaded: typeof callback = (error, session) => {
       if (session && !this.#returned.has(keyOf(id))) this.#returned.set(copyString(keyOf(id)), true)
       if (session === null) this.#returned.delete(keyOf(id))
+      const stored = session ? this.#stored.get(session) : undefined
       if (session === null && !this.#map.requiresQuorum) this.#missed.run(id, () => callback?.(error, session))
+      else if (stored?.emptyAt !== undefined) this.#loadedEmpty.run(stored, () => callback?.(error, session))
       else callback?.(error, session)
     }
     return this.#run(() => this.#load(keyOf(id), 'client'), callback && onLoaded)
@@ -374,7 +380,9 @@ export class SessionStore extends Store {
       Object.assign(cookie, { expires: new Date(cookieExpiry).toISOString() })
     }
     const endsAt = now + leftMs - 1
-    const stored = { key, text, generation: entry.label.generation, endsAt, version: entry.version, cookieExpiry }
+    const { version, label } = entry
+    const emptyAt = label.class === 'emptySession' ? this.#map.holder.shards.time : undefined
+    const stored = { key, text, generation: label.generation, endsAt, version, emptyAt, cookieExpiry }
     this.#stored.set(session, stored)
     for (const part of Object.values(session)) if (isObject(part)) this.#storedParts.set(part, stored)
     return session as SessionData
@@ -458,7 +466,10 @@ export class SessionStore extends Store {
     const ids = [id, ...cookiesOf(session).map((value) => value.split('.', 1)[0] as string)]
     const isUsed = isMark(session) || ids.some((one) => this.#returned.has(keyOf(one)))
     const argument = this.#map.encode(text)
-    const createdAt = this.#createdAt.get(session)
+    // A full map evicts an empty session first, even while its login is running.
+    const loaded = stored ?? this.#loadedEmpty.getStore()
+    const emptyAt = loaded?.key === key ? loaded.emptyAt : undefined
+    const createdAt = condition === CONDITIONS.notDestroyed ? this.#createdAt.get(session) : undefined
     const operation = {
       type: OPERATIONS.set,
       class: classOf(session),
@@ -468,7 +479,7 @@ export class SessionStore extends Store {
       generation,
       ifGeneration: expected ?? known,
       isUsed,
-      createdAt,
+      liveAt: emptyAt ?? createdAt,
     }
     this.#stored.set(session, saving)
     const isSaved = await this.#map.change(key, operation, this.#limits)

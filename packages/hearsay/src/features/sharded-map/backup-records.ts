@@ -1,26 +1,12 @@
 import type { BackupKind } from '../backup/index.ts'
+import type { MapRecord } from './map-record.ts'
 import { readOlderRecord } from './older-formats/backup-record.ts'
 import { readFlag, writeFlag } from './protocol/change.ts'
 import { MAX_COPIED_BYTES, MAX_USES, readKey } from './protocol/entry.ts'
-import { isTombstone, type Label, readLabel, writeLabel } from './protocol/label.ts'
+import { isTombstone, readLabel, writeLabel } from './protocol/label.ts'
 
 /** The first format of a backup whose records have labels. */
 export const LABELED_FORMAT = 3
-
-/** One key in the backup of a sharded map, or in an import. */
-export interface MapRecord {
-  readonly key: string
-  readonly label: Label
-  /** See `Entry.uses`. */
-  readonly uses: number
-  /** Empty for a tombstone. */
-  readonly value: Uint8Array
-  /** In milliseconds since the Unix epoch, or `Infinity`. */
-  readonly expiresAt: number
-  /** The entry's version, and the `origin` of its shard. Both are 0 in an import. */
-  readonly version: number
-  readonly origin: number
-}
 
 /** What a map's backup says about all of its records. */
 export interface MapBackupDetails {

@@ -31,7 +31,8 @@ import { type Batch, CODEC_METHOD, KEY_METHOD, NOTHING, RETRY, readBatch, SCAN_M
 
 export type * from './api.ts'
 export { type CallOptions, MAX_TIMEOUT_MS, SLOW_MS } from './client.ts'
-export { MAP_BACKUP, type MapRecord } from './backup-records.ts'
+export { MAP_BACKUP } from './backup-records.ts'
+export type { MapRecord } from './map-record.ts'
 export { type Sum, usesOf } from './count.ts'
 export { endsAtLogout, JITTER_MS } from './import-rules.ts'
 export { MAX_COPIED_BYTES } from './protocol/entry.ts'
@@ -45,6 +46,7 @@ export {
 } from './protocol/label.ts'
 export type { ScannedEntry } from './scan.ts'
 export type { OpenShardedMap } from './sharded-map.ts'
+export * from './fit-key.ts'
 export * from './stores.ts'
 export { CONDITIONS, COUNTS, MAX_TTL_MS, OPERATIONS, type Operation } from './wire.ts'
 

@@ -48,14 +48,14 @@ export function applyWrite(operation: Operation, state: KeyState): Outcome {
 }
 
 function holds(operation: Operation, current: Entry | undefined, { stored, forgottenUntil }: KeyState): boolean {
-  const { condition, generation, ifGeneration, createdAt = Infinity } = operation
+  const { condition, generation, ifGeneration, liveAt } = operation
+  if (stored === undefined && liveAt !== undefined) return liveAt > forgottenUntil
   if (ifGeneration !== undefined && ifGeneration !== current?.label.generation) return false
   if (condition === CONDITIONS.always) return true
   if (condition === CONDITIONS.absent) return current === undefined
   if (condition === CONDITIONS.notDestroyed) {
-    if (stored === undefined) return createdAt > forgottenUntil
-    const isAnotherSession = generation === undefined && stored.label.generation > 0
-    return !endsSession(stored.label.class) && !isAnotherSession
+    const isAnotherSession = (generation ?? ifGeneration) === undefined && (current?.label.generation ?? 0) > 0
+    return !endsSession(stored?.label.class) && !isAnotherSession
   }
   return current !== undefined && (condition === CONDITIONS.present || condition === current.version)
 }
@@ -63,7 +63,9 @@ function holds(operation: Operation, current: Entry | undefined, { stored, forgo
 function entryFor(operation: Operation, current: Entry | undefined, { stored, version, now }: KeyState): Entry {
   const { class: entryClass = 'own', ttlMs, argument, isUsed } = operation
   // A request that has loaded the destroyed session expects another generation, and so cannot save it again.
-  const inherited = endsSession(stored?.label.class) ? version : (current?.label.generation ?? 0)
+  const inherited = endsSession(stored?.label.class)
+    ? version
+    : (current?.label.generation ?? operation.ifGeneration ?? 0)
   const generation = isSession(entryClass) ? (operation.generation ?? inherited) : 0
   const uses = Number(isUsed === true || (current?.tracksReads === true && current.uses > 0))
   const label = labelAfter(stored?.label, entryClass, generation)

@@ -118,3 +118,13 @@ it('undoes no deletion after hours and many deploys on the deleting side', async
   await net.advance(120_000)
   for (const { map } of [away, last]) expect(new Set(await net.settle(map.getMany(KEYS)))).toEqual(new Set([undefined]))
 })
+
+it('prefers a copy that returns to the backup that was restored in its place', async () => {
+  const cluster = await start(4, AVAILABLE)
+  const { net, members } = cluster
+  const [{ map }] = members
+  await net.settle(setAll('old')(map).then(() => map.backup('/m')))
+  await net.settle(Promise.all(KEYS.map((key, i) => (i % 2 === 0 ? map.set(key, 'new') : map.delete(key)))))
+  await split(cluster, [async () => expect((await map.restore('/m')).restored).toBeGreaterThan(0), nothing])
+  expect(await valuesOf(cluster)).toEqual(['new', undefined])
+})

@@ -1,6 +1,6 @@
 /** Decides what a record of a backup changes. README.md states the rules. */
 import { sameBytes } from 'hearsay-common'
-import type { MapRecord } from './backup-records.ts'
+import type { MapRecord } from './map-record.ts'
 import { Entry } from './protocol/entry.ts'
 import { grantsAccess, isSession, isTombstone, labelOf } from './protocol/label.ts'
 import { tombstone } from './protocol/tombstones.ts'

@@ -1,6 +1,6 @@
 import { decodeValue, encodeValue, resolveCodec } from '../../plugin-api/codec.ts'
 import { writerFor } from '../ring/index.ts'
-import type { MapRecord } from './backup-records.ts'
+import type { MapRecord } from './map-record.ts'
 import type { Holder } from './holder.ts'
 import { decideImport } from './import-rules.ts'
 import type { MapService } from './map-service.ts'

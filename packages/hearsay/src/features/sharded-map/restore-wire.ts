@@ -1,6 +1,7 @@
 import type { ByteReader } from 'hearsay-common'
 import { writerFor } from '../ring/index.ts'
-import { LABELED_FORMAT, MAP_BACKUP, type MapBackupDetails, type MapRecord } from './backup-records.ts'
+import { LABELED_FORMAT, MAP_BACKUP, type MapBackupDetails } from './backup-records.ts'
+import type { MapRecord } from './map-record.ts'
 import { readFlag, writeFlag } from './protocol/change.ts'
 
 /**

@@ -1,32 +1,18 @@
 /** Helpers for the stores of sessions, rate limits and caches. */
-import {
-  BoundedMap,
-  badOption,
-  checkOptions,
-  hasLoneSurrogate,
-  HearsayError,
-  numbers,
-  type Rule,
-  toHex,
-} from 'hearsay-common'
-import { sha256 } from '../../core/sha256.ts'
+import { BoundedMap, badOption, checkOptions, HearsayError, numbers, type Rule } from 'hearsay-common'
 import { DEFAULT_TIMEOUT_MS } from '../ring/index.ts'
 import type { ShardedMap } from './api.ts'
 import { MAX_TIMEOUT_MS, MOVING_MS, SLOW_MS } from './client.ts'
 import type { Sum } from './count.ts'
 import type { CountLimits } from './counters.ts'
-import { prefixOf, SEPARATOR } from './protocol/eviction-order.ts'
+import { countKey } from './fit-key.ts'
+import { prefixOf } from './protocol/eviction-order.ts'
 import type { ScannedEntry } from './scan.ts'
 import type { OpenShardedMap } from './sharded-map.ts'
 import { COUNTS, MAX_TTL_MS, OPERATIONS, type Penalty } from './wire.ts'
 
 /** The rule for a store's option `timeoutMs`. */
 export const STORE_TIMEOUT: Rule = numbers(1, MAX_TIMEOUT_MS)
-/** The prefix of a hashed key. A key is replaced by its hash if it does not fit in a map. */
-export const HASHED = 'sha256:'
-
-/** A prefix and a key of these lengths, in UTF-16 code units, always fit in a map's key together. */
-const MAX_LENGTH = { prefix: 100, key: 230 } as const
 const MAX_CHILDREN = 64
 /** How many keys {@link forEachEntry} works on at once. */
 const BATCH = 100
@@ -106,29 +92,6 @@ function checkMap(map: ShardedMap): OpenShardedMap<unknown> {
   if (typeof Reflect.get(Object(map), 'getEntry') !== 'function')
     throw badOption('a store needs a sharded map: pass the result of "node.shardedMap(name)", or a promise of it')
   return map as OpenShardedMap<unknown>
-}
-
-/**
- * Turns any string into a valid key, by hashing it if necessary. Clients can choose the strings, so two different
- * strings must never give the same key.
- */
-export function fitKey(key: string): string {
-  return key.length > MAX_LENGTH.key || key.startsWith(HASHED) || hasLoneSurrogate(key) ? hashOf(key) : key
-}
-
-/** Like {@link fitKey}, for a text that goes before a key. */
-export function fitPrefix(prefix: string): string {
-  return prefix.length > MAX_LENGTH.prefix ? hashOf(prefix) : fitKey(prefix)
-}
-
-/** Turns the name that a library has given to a generation of a session into a number above 0. */
-export function generationOf(name: string): number {
-  return 1 + Number.parseInt(hashOf(name).slice(-13), 16)
-}
-
-/** Returns the key of a limiter's count. */
-export function countKey(prefix: string, key: string): string {
-  return (prefix === '' ? '' : fitPrefix(prefix) + SEPARATOR) + (key.includes(SEPARATOR) ? hashOf(key) : fitKey(key))
 }
 
 /** Runs an action on each entry of a scan, for several entries at once. */
@@ -239,14 +202,4 @@ export class Limiter {
 
 function toTtl(ms: number): number {
   return ms > MAX_TTL_MS ? Infinity : Math.max(1, Math.ceil(ms))
-}
-
-function hashOf(text: string): string {
-  const bytes = new Uint8Array(2 * text.length)
-  for (let i = 0; i < text.length; i++) {
-    const unit = text.charCodeAt(i)
-    bytes[2 * i] = unit
-    bytes[2 * i + 1] = unit >> 8
-  }
-  return HASHED + toHex(sha256(bytes))
 }

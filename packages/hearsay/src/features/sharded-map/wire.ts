@@ -108,11 +108,11 @@ export interface Operation {
    */
   readonly isUsed?: boolean | undefined
   /**
-   * For `set` with the condition `notDestroyed`: when the session was created, on the clock that the members share.
-   * The owner refuses the write if the key is missing and the owner has dropped the tombstone of a logout from that time
-   * or later, because that logout may have been this session's.
+   * For `set` of a session that may be missing without a logout, because it is new or was empty: when it was created or
+   * loaded, on the clock that the members share. If the key is missing, this replaces the conditions. The owner then
+   * refuses the write only if it has dropped the tombstone of a logout from that time or later.
    */
-  readonly createdAt?: number | undefined
+  readonly liveAt?: number | undefined
   /** For `count`. */
   readonly penalty?: Penalty | undefined
   /**
@@ -205,7 +205,7 @@ function writeOperation(into: ByteWriter, operation: Operation): void {
     writeClass(into, operation.class ?? 'own')
     writeOptional(into, operation.generation)
     writeOptional(into, operation.ifGeneration)
-    writeOptional(into, operation.createdAt)
+    writeOptional(into, operation.liveAt)
   }
   if (type === OPERATIONS.set || type === OPERATIONS.renew) writeFlag(into, operation.isUsed === true)
   if (type !== OPERATIONS.count) return
@@ -229,9 +229,9 @@ function readOperation(from: ByteReader): Operation {
     if (hasValue && (isTombstone(entryClass) || entryClass === 'count')) from.fail('a value cannot have this class')
     const generation = readOptional(from)
     const ifGeneration = readOptional(from)
-    const createdAt = readOptional(from)
+    const liveAt = readOptional(from)
     const isUsed = hasValue && readFlag(from)
-    return { type, condition, ttlMs, argument, class: entryClass, generation, ifGeneration, createdAt, isUsed }
+    return { type, condition, ttlMs, argument, class: entryClass, generation, ifGeneration, liveAt, isUsed }
   }
   const isUsed = type === OPERATIONS.renew && readFlag(from)
   const lateAt = type === OPERATIONS.count ? from.double('a time') : undefined

@@ -1,7 +1,7 @@
 /** Reads the records of a map's backup in format 2, which version 0.7.0 wrote. */
 import type { ByteReader } from 'hearsay-common'
 import type { Codec } from '../../../plugin-api/codec.ts'
-import type { MapRecord } from '../backup-records.ts'
+import type { MapRecord } from '../map-record.ts'
 import { MAX_COPIED_BYTES, readKey } from '../protocol/entry.ts'
 import { type EntryClass, labelOf } from '../protocol/label.ts'
 import { labelOlder, OLDER_USES } from './labels.ts'

@@ -5,7 +5,7 @@
 import { type Codec, decodeValue, encodeValue } from '../../../plugin-api/codec.ts'
 import { usesOf } from '../count.ts'
 import { type Label, labelOf } from '../protocol/label.ts'
-import { generationOf } from '../stores.ts'
+import { generationOf } from '../fit-key.ts'
 
 /** The eviction classes of those releases. Sessions and cached values were both `unused` or `used`. */
 export const OLDER_USES = { kept: 0, unused: 1, used: 2, count: 3 } as const

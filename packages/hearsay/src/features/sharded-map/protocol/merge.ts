@@ -28,7 +28,8 @@ export function mergeDiverged(ours: ShardCopy, theirs: ShardCopy, dot: Dot): Mer
   const first = keepsOlder ? older : newer
   const entries = [
     ...[...older.entries].filter(([, { isTombstone }]) => keepsOlder || isTombstone),
-    ...[...newer.entries].filter(([, { isTombstone }]) => !haveBothChanged || isTombstone),
+    // A restore has only stood in for the older copy, which may have changed or deleted its keys since the backup.
+    ...[...newer.entries].filter(([, { isTombstone, label }]) => isTombstone || !(haveBothChanged || label.isRestored)),
   ]
   const owners = [...older.lineage.owners, ...newer.lineage.owners, dot]
   const writtenIn = Math.max(older.lineage.writtenIn, newer.lineage.writtenIn)
