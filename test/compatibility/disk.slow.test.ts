@@ -367,7 +367,9 @@ describe.each(recordedVersions())('the entries of %s', (version) => {
     await expectClasses((name) => node.shardedMap(name))
   })
 
-  it.skipIf(isFirst)('are restored with their classes', async () => {
+  if (isFirst) return // it has no backups of maps
+
+  it('are restored with their classes', async () => {
     const folder = unpack(version, 'classes-backup')
     await using node = await hearsay.createNode({ bind: '127.0.0.1:0', plugins: [shardedMap()] })
     for (const name of MAPS) await node.shardedMap(name).restore(join(folder, `${name}.backup`))

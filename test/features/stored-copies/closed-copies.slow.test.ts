@@ -295,7 +295,7 @@ describe('a closed store', () => {
     const site = new Site(KINDS.store)
     const [a, b] = await site.start('a', 'b')
     await site.visit(a, (words) =>
-      Promise.all([...'abcdef'].flatMap((first) => MANY.map((word) => words.add(first + word)))),
+      Promise.all('abcdef'.split('').flatMap((first) => MANY.map((word) => words.add(first + word)))),
     )
     const sentFor = async (): Promise<number> => {
       const before = a.stats().bytesSent

@@ -7,9 +7,9 @@ import { type DataNetwork, type DataNode, dataNetwork } from '../../support/data
 export interface Words {
   ready(options?: { timeoutMs: number }): Promise<void>
   close(options?: { timeoutMs: number }): Promise<unknown>
-  add(word: string): Promise<void>
+  readonly add: (word: string) => Promise<void>
   delete(word: string): Promise<void>
-  read(): string[]
+  readonly read: () => string[]
 }
 
 /** Opens {@link Words} under a name. */

@@ -467,8 +467,8 @@ export class SessionStore extends Store {
     const isUsed = isMark(session) || ids.some((one) => this.#returned.has(keyOf(one)))
     const argument = this.#map.encode(text)
     // A full map evicts an empty session first, even while its login is running.
-    const loaded = stored ?? this.#loadedEmpty.getStore()
-    const emptyAt = loaded?.key === key ? loaded.emptyAt : undefined
+    const origin = stored ?? this.#loadedEmpty.getStore()
+    const emptyAt = origin?.key === key ? origin.emptyAt : undefined
     const createdAt = condition === CONDITIONS.notDestroyed ? this.#createdAt.get(session) : undefined
     const operation = {
       type: OPERATIONS.set,
