@@ -2,7 +2,8 @@ import { Grounds } from '../../../packages/hearsay/src/features/quorum/protocol/
 import { Lease } from '../../../packages/hearsay/src/features/quorum/protocol/lease.ts'
 import { QuorumLayer } from '../../../packages/hearsay/src/features/quorum/protocol/quorum-layer.ts'
 import { Disk, type StoredCopy } from '../../../packages/hearsay/src/features/sharded-map/protocol/disk.ts'
-import { History, Outages } from '../../../packages/hearsay/src/features/sharded-map/protocol/history.ts'
+import { Outages } from '../../../packages/hearsay/src/features/sharded-map/protocol/history.ts'
+import { Lineage } from '../../../packages/hearsay/src/features/sharded-map/protocol/lineage.ts'
 import { Link } from '../../../packages/hearsay/src/features/sharded-map/protocol/link.ts'
 import { Replication } from '../../../packages/hearsay/src/features/sharded-map/protocol/replication.ts'
 import { Shard, ShardTable } from '../../../packages/hearsay/src/features/sharded-map/protocol/shard-table.ts'
@@ -28,7 +29,7 @@ export interface PlantedBug {
   readonly verdict?: RegExp
 }
 
-/** The first four break primary-backup replication, the next five one safety rule each, then three the storage, and two the quorum. */
+/** The first four break primary-backup replication, the next five one safety rule each, then two the storage, one the merge, and two the quorum. */
 export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
   "a response before the backup's acknowledgment": {
     plant: () => wrap(Shard.prototype, 'afterPending', (_, __, callback) => void callback(true)),
@@ -119,10 +120,10 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
       return () => restores.forEach((restore) => restore())
     },
   },
-  'an obsolete copy that is merged': {
+  "a merge that overlooks the other side's writes": {
     requireQuorum: false,
-    disks: 'hosts',
-    plant: () => wrap(History.prototype, 'obsoleteIn', () => () => false),
+    size: 5,
+    plant: () => wrap(Lineage.prototype, 'includes', () => true),
   },
   'two voters that both break ties': {
     disks: 'storms',
@@ -144,7 +145,7 @@ export async function findPlantedBug(bug: PlantedBug): Promise<string | undefine
       const [{ failure = '' }] = await (disks
         ? runDisks(seed, { ...MAP, requireQuorum, backups: Number(disks !== 'one host'), hasDisks: true }, disks)
         : size
-          ? runPartitions(seed, MAP, size)
+          ? runPartitions(seed, { ...MAP, requireQuorum }, size)
           : runKills(seed, MAP))
       if (verdict.test(failure)) return `seed ${seed}: ${failure}`
     }

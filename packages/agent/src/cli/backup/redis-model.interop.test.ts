@@ -28,8 +28,6 @@ const EVENTS = ['start', 'interrupt', 'kill', 'disconnect', 'runOnce', 'wait'] a
 
 /** The two sides of a migration, and what the rule allows the map to have in the end. */
 interface Sides extends Record<(typeof WRITES)[number], (key: string, value: string) => Promise<unknown>> {
-  /** Called when the import has certainly seen every key of Redis. */
-  onCaughtUp(): void
   read(): Promise<unknown[]>
   allowed(key: string): unknown[]
 }
@@ -39,8 +37,8 @@ class PlainKeys implements Sides {
   readonly #redis: Redis
   readonly #map: ShardedMap
   readonly #inRedis = new Map<string, string>()
-  /** The application's last change. It is `isShared` once the import has had to do with the key. */
-  readonly #changes = new Map<string, { value: string | undefined; isShared: boolean }>()
+  /** The application's last change. */
+  readonly #changes = new Map<string, string | undefined>()
 
   constructor(redis: Redis, map: ShardedMap) {
     this.#redis = redis
@@ -57,39 +55,26 @@ class PlainKeys implements Sides {
     return this.#redis.del(key)
   }
 
-  async appSet(key: string, value: string): Promise<void> {
-    for (;;)
-      for (const condition of ['present', 'absent'] as const)
-        if (await this.#map.set(key, value, { if: condition })) return this.#note(key, value, condition === 'present')
+  appSet(key: string, value: string): Promise<unknown> {
+    this.#changes.set(key, value)
+    return this.#map.set(key, value)
   }
 
-  async appDelete(key: string): Promise<void> {
-    if (await this.#map.delete(key)) this.#note(key, undefined, true)
+  appDelete(key: string): Promise<unknown> {
+    this.#changes.set(key, undefined)
+    return this.#map.delete(key)
   }
 
   appRenew(key: string): Promise<unknown> {
     return this.#map.get(key) // a read changes nothing
   }
 
-  onCaughtUp(): void {
-    for (const [key, change] of this.#changes) change.isShared ||= change.value !== undefined && this.#inRedis.has(key)
-  }
-
   read(): Promise<unknown[]> {
     return this.#map.getMany(KEYS)
   }
 
-  /** A key that the application has created and deleted again between two passes has left no change. */
   allowed(key: string): unknown[] {
-    const change = this.#changes.get(key)
-    if (change === undefined) return [this.#inRedis.get(key)]
-    return change.value !== undefined || change.isShared ? [change.value] : [undefined, this.#inRedis.get(key)]
-  }
-
-  #note(key: string, value: string | undefined, wasPresent: boolean): void {
-    const before = this.#changes.get(key)
-    const wasImported = wasPresent && before?.value === undefined
-    this.#changes.set(key, { value, isShared: wasImported || before?.isShared === true })
+    return [this.#changes.has(key) ? this.#changes.get(key) : this.#inRedis.get(key)]
   }
 }
 
@@ -136,8 +121,6 @@ class Sessions implements Sides {
         Object.assign(session, { cookie: { originalMaxAge: 2 * HOUR_MS, maxAge: 2 * HOUR_MS } }),
       )
   }
-
-  onCaughtUp(): void {}
 
   read(): Promise<unknown[]> {
     return cartsOf(this.#store, KEYS)
@@ -218,13 +201,12 @@ it.for([
       for (const key of [...BALLAST, ...KEYS.slice(1)]) await sides.redisSet(key, 'first')
       let running: Awaited<ReturnType<typeof startImport>> | undefined
       const stop = async (how: 'interrupt' | 'kill'): Promise<void> => {
-        if ((await running?.stop(how)) === true) sides.onCaughtUp()
+        await running?.stop(how)
         running = undefined
       }
       const runOnce = async (): Promise<void> => {
         using copier = new RedisCopier(await planImport(name, flags))
         await copier.copyAll()
-        sides.onCaughtUp()
       }
       const wrongKeys = async () =>
         (await sides.read())

@@ -42,6 +42,17 @@ describe('an import', () => {
     expect(await net.settle(map.get('ended'))).toBeUndefined()
   })
 
+  it('undoes no deletion of a key that it has yet to import, for a week after its last write', async () => {
+    const { net, map, add, send } = await importer('text')
+    await send([add('first', 30 * DAY_MS)])
+    await net.settle(Promise.all([map.delete('absent'), map.set('created', 1), map.delete('created')]))
+    await net.fastForward(DAY_MS)
+    expect(await send([add('absent'), add('created')])).toMatchObject({ restored: 0, leftOut: { removed: 2 } })
+    await net.fastForward(7 * DAY_MS)
+    await net.settle(map.delete('later'))
+    expect(await send([add('later')])).toMatchObject({ restored: 1 })
+  })
+
   it('adds new keys to a busy map, and leaves out those whose deletion the map may have forgotten', async () => {
     const { net, map, add, send } = await importer('connect-redis')
     await net.settle(Promise.all(Array.from({ length: 40 }, (_, i) => map.delete(`n${i}`))))

@@ -25,7 +25,7 @@ export function decideImport(situation: Situation): Decision {
   if (mayOverwrite) return write(situation)
   if (current !== undefined) return keep(situation, current)
   if (found?.label.class === 'cleared') return overwrites && isForced ? write(situation) : { outcome: 'cleared' }
-  if (state === 'changed') return { outcome: 'removed' }
+  if (state === 'changed' || found?.label.class === 'deleted') return { outcome: 'removed' }
   return shard.hasForgottenChange && !isForced ? { outcome: 'uncertain' } : write(situation)
 }
 

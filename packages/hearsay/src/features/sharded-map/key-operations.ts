@@ -2,7 +2,7 @@
 import type { Stamp } from './protocol/change.ts'
 import { Entry } from './protocol/entry.ts'
 import { endsSession, isSession, type Label, labelAfter, labelOf } from './protocol/label.ts'
-import { afterCleanup, afterDeletion, type Ending, tombstone } from './protocol/tombstones.ts'
+import { afterCleanup, afterDeletion, type Ending, MIGRATION_MS, tombstone } from './protocol/tombstones.ts'
 import { CONDITIONS, OPERATIONS, type Operation } from './wire.ts'
 
 const NO = Uint8Array.of(0)
@@ -21,6 +21,8 @@ export interface KeyState extends Pick<Stamp, 'version'> {
   readonly now: number
   /** See `ShardTable.forgottenUntil`. */
   readonly forgottenUntil: number
+  /** Whether an import may yet bring the key, so that any deletion must leave a tombstone. */
+  readonly awaitsImport: boolean
 }
 
 /** Runs a write other than `increment` and `count`. */
@@ -91,7 +93,8 @@ function afterProlonging(label: Label, isRenewal: boolean): Label {
 }
 
 /** Even an absent key is deleted, because another copy or a backup may have it. */
-function deleted(operation: Operation, { stored, version, now }: KeyState): Pick<Outcome, 'entry'> {
+function deleted(operation: Operation, state: KeyState): Pick<Outcome, 'entry'> {
+  const { stored, version, now, awaitsImport } = state
   const ending: Ending = operation.class === 'cleared' ? 'cleared' : 'logout'
   if (stored?.isTombstone === true) {
     const isNews = ending === 'logout' && stored.label.class !== 'logout' && isLogoutOf(operation, stored)
@@ -103,7 +106,10 @@ function deleted(operation: Operation, { stored, version, now }: KeyState): Pick
     const expiresAt = stored?.expiresAt ?? now + operation.ttlMs
     return { entry: tombstone(labelAfter(stored?.label, ending), version, now, expiresAt) }
   }
-  return { entry: stored && afterDeletion(stored, ending, version, now) }
+  const entry = stored && afterDeletion(stored, ending, version, now)
+  return {
+    entry: entry ?? (awaitsImport ? tombstone(labelOf('deleted'), version, now, now + MIGRATION_MS) : undefined),
+  }
 }
 
 /** A `cleared` tombstone without an import's mark can only be that of a session. */

@@ -22,7 +22,7 @@ import type { LocalShard, ReplicatedShards } from './protocol/replicated-shards.
 import type { Reply } from './protocol/requests.ts'
 import { join, type Pieces } from './protocol/rope.ts'
 import { shardOf } from './protocol/shards.ts'
-import { afterDeletion } from './protocol/tombstones.ts'
+import { afterDeletion, MIGRATION_MS } from './protocol/tombstones.ts'
 import {
   type Batch,
   COUNTS,
@@ -237,15 +237,18 @@ export class MapService {
     const isInMemory = isLazyBatch && isOfCounts && shards.failedDiskOf(shard) !== undefined
     if (!isInMemory) this.#evictFor(key, shard, operations)
     const now = this.#now
-    const { forgottenUntil } = shards.local
     const found = this.#unstoredEntry(key, shard) ?? shard.get(key)
     const first = shards.nextStamp(shard)
+    const { forgottenUntil, lastImport, tombstones } = shards.local
+    // Those tombstones get only half of the room, so that they displace no recent logout.
+    const isMigrating = lastImport > 0 && first.version - lastImport < 1000 * MIGRATION_MS
+    const awaitsImport = isMigrating && tombstones < shards.account.maxTombstones / 2
     let entry = found !== undefined && found.expiresAt > now ? found : undefined
     let writes = 0
     for (const operation of operations) {
       if (writer.length > MAX_RESULT_BYTES / 2) break
       try {
-        const state = { stored: entry, version: first.version + writes, now, forgottenUntil }
+        const state = { stored: entry, version: first.version + writes, now, forgottenUntil, awaitsImport }
         const outcome = this.#apply(key, operation, state)
         if (writer.length + outcome.response.length > MAX_RESULT_BYTES - 8) break
         if ('entry' in outcome) {

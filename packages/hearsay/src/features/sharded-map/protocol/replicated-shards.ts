@@ -38,7 +38,7 @@ export interface LocalShard
 export interface ReplicatedShards {
   /** The copies of shards that this node has, as their owner or as a backup. */
   readonly local: Iterable<LocalShard, undefined> &
-    Readonly<Pick<ShardTable, 'bytes' | 'keys' | 'tombstones' | 'forgottenUntil' | 'resultOf'>> & {
+    Readonly<Pick<ShardTable, 'bytes' | 'keys' | 'tombstones' | 'forgottenUntil' | 'lastImport' | 'resultOf'>> & {
       get(id: number): LocalShard | undefined
     }
   /** This node's writes that are not on all holders yet. */

@@ -53,6 +53,8 @@ export class ShardCopy implements Stamp {
   readonly segmentBytes: number[] = [0, 0, 0, 0, 0, 0]
   /** The number of entries that have a value. */
   size = 0
+  /** The highest version with which an import has written an entry of this copy, or 0. It is not stored. */
+  lastImport = 0
   /** No entry expires earlier than this. */
   nextExpiry: number = Number.POSITIVE_INFINITY
   #entries: Map<string, Entry> | undefined
@@ -176,6 +178,7 @@ export class ShardCopy implements Stamp {
       this.#count(entry, sizeOf(key, entry))
       ;(this.#entries ??= new Map()).set(key, entry)
       this.nextExpiry = Math.min(this.nextExpiry, entry.expiresAt)
+      if (entry.label.imported?.state === 'imported') this.lastImport = Math.max(this.lastImport, entry.version)
     } else if (this.#entries?.delete(key) === true && this.#entries.size === 0) this.#entries = undefined
   }
 

@@ -191,6 +191,8 @@ export class ShardTable {
    * tombstones. Versions are timestamps, so a logout from before this time may have been forgotten.
    */
   forgottenUntil = 0
+  /** The highest `lastImport` of the copies that this member has had. */
+  lastImport = 0
   /** The number of the last view for which this member has told the shards' owners which copies it has. */
   view = 0
   /** The earliest expiry that has been seen since the last sweep began. */
@@ -353,6 +355,7 @@ export class ShardTable {
       ;(this.segmentBytes[segment] as number) += sign * withIndex(later, bytes)
       later += bytes
     }
+    this.lastImport = Math.max(this.lastImport, copy.lastImport)
     this.keys += sign * copy.size
     this.tombstones += sign * copy.tombstones
     invariant(this.bytes >= 0 && this.keys >= 0, 'the totals of the copies are never negative')

@@ -7,6 +7,9 @@ const SESSION_MS = 3_600_000
 /** The least time for which the tombstone of an imported key lasts: 30 days. */
 const IMPORTED_MS = 30 * 86_400_000
 
+/** For this long after an import has written to a map, a deletion leaves a tombstone that lasts as long: 7 days. */
+export const MIGRATION_MS: number = 7 * 86_400_000
+
 /** The class of the tombstone that a client's deletion leaves of a session. */
 export type Ending = 'logout' | 'cleared'
 
