@@ -122,7 +122,7 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
   },
   "a merge that overlooks the other side's writes": {
     requireQuorum: false,
-    size: 5,
+    disks: 'hosts',
     plant: () => wrap(Lineage.prototype, 'includes', () => true),
   },
   'two voters that both break ties': {
@@ -145,7 +145,7 @@ export async function findPlantedBug(bug: PlantedBug): Promise<string | undefine
       const [{ failure = '' }] = await (disks
         ? runDisks(seed, { ...MAP, requireQuorum, backups: Number(disks !== 'one host'), hasDisks: true }, disks)
         : size
-          ? runPartitions(seed, { ...MAP, requireQuorum }, size)
+          ? runPartitions(seed, MAP, size)
           : runKills(seed, MAP))
       if (verdict.test(failure)) return `seed ${seed}: ${failure}`
     }
