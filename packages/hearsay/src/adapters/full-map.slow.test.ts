@@ -110,8 +110,12 @@ describe.each([1, 2, 3])('a full map of sessions on %i servers', (size) => {
       expect(await site.missing(active, site.stores[0])).toEqual([]) // some of these reads reach only a backup
     }
     expect((await site.missing(idle)).length).toBeGreaterThan(0.95 * idle.length) // a holder may have had room
+    expect(members.map(({ warnings }) => warnings[0])).toContain('ERR_NEARLY_FULL') // others may evict for that one
     for (const member of members) {
-      expect([member.warnings.slice(0, 2), isReported(member)]).toEqual([['ERR_NEARLY_FULL', 'ERR_STORE_FULL'], true])
+      expect([member.warnings.find((code) => code !== 'ERR_NEARLY_FULL'), isReported(member)]).toEqual([
+        'ERR_STORE_FULL',
+        true,
+      ])
       expect(statsOf(member)['bytes']).toBeLessThan(1.25 * MAX_BYTES)
     }
     await net.fastForward(601_000)

@@ -364,10 +364,10 @@ export class Replication implements ReplicatedShards, ReplicaContext {
   }
 
   #onGrowth(): void {
-    this.eviction.makeRoom()
     const { isNearlyFull } = this
     if (isNearlyFull && !this.#wasNearlyFull) this.emit('nearly-full')
     this.#wasNearlyFull = isNearlyFull
+    this.eviction.makeRoom()
   }
 
   /**
