@@ -195,7 +195,7 @@ const scenarios: Record<string, Scenario> = {
     await recover(trial)
   },
 
-  async 'two machines with requireQuorum: false: a full list of tombstones forgets the oldest'(trial) {
+  async 'two machines with requireQuorum: false: no deletion is undone, however many follow it'(trial) {
     const room = 256
     const [a, b] = await trial.servers(['a', 'b'], () => ({ map: { requireQuorum: false, maxBytes: room * 1024 } }))
     const [mapA, mapB] = [a, b].map(({ workers }) => workers[0]?.map) as [ShardedMap<number>, ShardedMap<number>]
@@ -213,7 +213,7 @@ const scenarios: Record<string, Scenario> = {
     await net.settle(mapA.delete('latest'))
     net.heal()
     await net.advance(MINUTE)
-    assert.deepEqual(await net.settle(Promise.all(keys.map((key) => mapB.get(key)))), [2, undefined])
+    assert.deepEqual(await net.settle(Promise.all(keys.map((key) => mapB.get(key)))), [undefined, undefined])
   },
 
   async 'two machines: the survivor restarts at once'(trial) {
