@@ -3,6 +3,7 @@ import { describe, it, type TestContext } from 'vitest'
 import { FakeApiServer } from '../../../../test/interop/kubernetes/fake-api-server.ts'
 import { FakeCluster } from '../../../../test/interop/kubernetes/fake-cluster.ts'
 import { exportedService, HTTP, manyAddresses, routesOf, sliceOf } from '../../../../test/interop/kubernetes/objects.ts'
+import { freePort } from '../../../../test/support/free-ports.ts'
 import { freePorts } from '../../../../test/support/free-ports.ts'
 import { HEARSAY } from '../../../../test/support/project.ts'
 import { runProgram } from '../../../../test/support/run-program.ts'
@@ -38,7 +39,8 @@ class World {
   ): Promise<Agent> {
     const join = this.#agents.filter(({ node }) => !node.isClosed).map(({ node }) => node.address)
     const kubernetes = server && { export: true, import: true, kubeconfig: server.kubeconfig, ...options }
-    const agent = await createAgent({ ...FAST, name, join, kubernetes, ...others })
+    const bind = `127.0.0.1:${await freePort()}` // so that it is still free for a restart
+    const agent = await createAgent({ ...FAST, name, bind, join, kubernetes, ...others })
     this.#context.onTestFinished(() => agent.close())
     this.#agents.push(agent)
     return agent

@@ -1,6 +1,7 @@
 import { HearsayError } from 'hearsay'
 import type { StrongStore } from 'hearsay/plugins'
 import { afterEach, describe, expect, it, vi } from 'vitest'
+import { freePort } from '../../../../test/support/free-ports.ts'
 import { KvAgent, type Pair } from '../../../../test/support/kv-agents.ts'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { SessionMonitor } from './session-monitor.ts'
@@ -235,9 +236,10 @@ describe('sessions', () => {
   })
 
   it('outlive a restart of their agent within the grace period', async () => {
-    const [a, b] = await startPair()
+    const bind = `127.0.0.1:${await freePort()}`
+    const a = await KvAgent.start('a', STRONG)
+    const b = await KvAgent.start('b', { ...STRONG, bind }, a)
     const id = await b.session()
-    const bind = b.agent.node.address
     await b.agent.leave({ restart: true })
     const restarted = await KvAgent.start('b', { ...STRONG, bind }, a)
     await restarted.session()

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it, type TestContext } from 'vitest'
+import { freePort } from '../../../../test/support/free-ports.ts'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
 import { type Agent, type AgentOptions, createAgent } from '../index.ts'
 
@@ -21,7 +22,8 @@ async function createCluster(onTestFinished: TestContext['onTestFinished']) {
     await agent.node.ready()
     return agent
   }
-  return { add, dataDir, server: await add('store', { dataDir }), a: await add('a'), b: await add('b') }
+  const server = await add('store', { dataDir, bind: `127.0.0.1:${await freePort()}` })
+  return { add, dataDir, server, a: await add('a'), b: await add('b') }
 }
 
 function call(agent: Agent, path: string, body?: object): Promise<Response> {

@@ -4,6 +4,7 @@ import { connect, createServer } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { NodeWarning } from 'hearsay-common'
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { freePort } from '../../../../test/support/free-ports.ts'
 import { statuses } from '../../../../test/support/statuses.ts'
 import { waitUntil } from '../../../../test/support/wait-until.ts'
 import type { HearsayNode, NodeEvent } from '../assembly/plan-node.ts'
@@ -52,7 +53,7 @@ describe('nodes on real sockets', () => {
 
   it('detect a failure and accept a restart under the same name with a lower incarnation', async () => {
     const a = await startNode('a')
-    const b = await startNode('b', { join: a.address })
+    const b = await startNode('b', { join: a.address, bind: `127.0.0.1:${await freePort()}` })
     await b.ready()
     b.setTags({ revision: '1' })
     b.setTags({ revision: '2' })
