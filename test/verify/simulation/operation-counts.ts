@@ -1,9 +1,12 @@
+import { getHeapStatistics } from 'node:v8'
 import { RateLimitStore } from '../../../packages/hearsay/src/adapters/express-rate-limit/index.ts'
 import { SessionStore } from '../../../packages/hearsay/src/adapters/express-session/index.ts'
 import { cache, ring, type ShardedMap, shardedMap, store } from '../../../packages/hearsay/src/plugins.ts'
 import { virtualNetwork } from '../../../packages/hearsay/src/testing/index.ts'
 import { VirtualHost } from '../../../packages/hearsay/src/testing/virtual-host.ts'
 import { VirtualSocket } from '../../../packages/hearsay/src/testing/virtual-tcp.ts'
+import { builtScript } from '../../support/project.ts'
+import { runProgram } from '../../support/run-program.ts'
 import type { Check } from '../check.ts'
 
 const NODES = 8
@@ -39,6 +42,21 @@ const RECORDED = {
   'web request with a rate limit and a session': { datagrams: 0, writes: 5.04, bytes: 384, timers: 3.63 },
   'idle second with keys that expire': { datagrams: 67.15, writes: 0, bytes: 8157, timers: 51.1 },
 } satisfies Record<string, Counts>
+
+/**
+ * The bytes that one operation allocates on the heap, in all nodes and in the virtual network, beyond those of an idle
+ * map. The contents of buffers are not on the heap.
+ */
+const RECORDED_ALLOCATIONS = {
+  'map read': 24_600,
+  'map write of 1 KiB': 62_600,
+  'burst of 64 map reads': 465_000,
+  'burst of 64 map writes': 1_600_000,
+  '64 callers that each increment one key 10 times': 3_480_000,
+  'web request with a rate limit and a session': 66_200,
+} satisfies Partial<Record<keyof typeof RECORDED, number>>
+
+type Allocations = Record<keyof typeof RECORDED_ALLOCATIONS, number>
 
 type Node = Awaited<ReturnType<ReturnType<typeof createNetwork>['createNode']>>
 
@@ -135,7 +153,7 @@ const WORKLOADS: Readonly<Record<keyof typeof RECORDED, Workload>> = {
 /** Guards speed with counts that are the same on every machine. */
 export const check: Check = {
   name: 'operation-counts',
-  title: 'no operation needs more datagrams, writes, bytes or timers than was recorded',
+  title: 'no operation needs more datagrams, writes, bytes, timers or allocations than was recorded',
   async run(_size, report) {
     let idle: Counts | undefined
     for (const [name, recorded] of Object.entries(RECORDED)) {
@@ -153,7 +171,42 @@ export const check: Check = {
       report.expect(perSecond.bytes > (idle?.bytes ?? 0), `${name}: nothing was counted`)
       idle ??= perSecond
     }
+    report.progress('allocations')
+    const allocations = await allocationsInNewProcess()
+    for (const [name, recorded] of Object.entries(RECORDED_ALLOCATIONS)) {
+      const bytes = allocations[name as keyof Allocations]
+      report.figure(`${name}, allocated bytes`, String(bytes))
+      report.expect(bytes > 0, `${name}: no allocation was counted`)
+      const limit = recorded * (1 + TOLERANCE.share)
+      report.expect(bytes <= limit, `${name}: ${bytes} allocated bytes, but ${recorded} were recorded`)
+    }
   },
+}
+
+/** Optimized code allocates less. In its predictable mode, V8 optimizes at the same points in every run. */
+async function allocationsInNewProcess(): Promise<Allocations> {
+  const script = builtScript('test/verify/allocations-process.js')
+  const { code, stdout, stderr } = await runProgram(process.execPath, ['--predictable', script])
+  if (code !== 0) throw new Error(`could not count the allocations: ${stderr}`)
+  return JSON.parse(stdout) as Allocations
+}
+
+/** Measures the workloads of {@link RECORDED_ALLOCATIONS} in this process. */
+export async function measureAllocations(): Promise<Record<string, number>> {
+  const bytesPerSecond = async (workload: Workload): Promise<number> => (await during(workload, allocatedBy)) / SECONDS
+  const idle = await bytesPerSecond(WORKLOADS['idle second with a map'])
+  const allocations: Record<string, number> = {}
+  for (const name of Object.keys(RECORDED_ALLOCATIONS)) {
+    const workload = WORKLOADS[name as keyof Allocations]
+    allocations[name] = Math.round(((await bytesPerSecond(workload)) - idle) / workload.perSecond)
+  }
+  return allocations
+}
+
+async function allocatedBy(work: () => Promise<void>): Promise<number> {
+  const before = getHeapStatistics().total_allocated_bytes
+  await work()
+  return getHeapStatistics().total_allocated_bytes - before
 }
 
 function createNetwork() {
@@ -180,6 +233,13 @@ function caller(node: Node, payload: Uint8Array): () => unknown {
 }
 
 async function countPerSecond(workload: Workload): Promise<Counts> {
+  const counts = await during(workload, countDuring)
+  for (const kind of KINDS) counts[kind] /= SECONDS
+  return counts
+}
+
+/** Runs a workload in a new cluster, and measures {@link SECONDS} of it. */
+async function during<T>(workload: Workload, measure: (work: () => Promise<void>) => Promise<T>): Promise<T> {
   const { perSecond, isEveryNode } = workload
   const net = createNetwork()
   const swim = { pushPullIntervalMs: 0 } // a rare, large exchange would only add noise
@@ -194,10 +254,9 @@ async function countPerSecond(workload: Workload): Promise<Counts> {
   }
   await net.advance(30_000) // the gossip about the joins ends
   await runFor(2) // the connections open
-  const counts = await countDuring(() => runFor(SECONDS))
+  const measured = await measure(() => runFor(SECONDS))
   await net.settle(Promise.all(results))
-  for (const kind of KINDS) counts[kind] /= SECONDS
-  return counts
+  return measured
 }
 
 async function countDuring(work: () => Promise<void>): Promise<Counts> {
