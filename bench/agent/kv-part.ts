@@ -1,7 +1,7 @@
 /** The KV API of one agent, against one Consul server. Both write to disk. Only the agent's CPU time counts. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Part } from '../all/bench.ts'
-import { compareAgents, type Reply, RunningAgent } from './running-agent.ts'
+import type { Bench, Part } from '../all/bench.ts'
+import { type AgentSetup, compareAgents, type Reply, RunningAgent } from './running-agent.ts'
 
 const IN_FLIGHT = 16
 const FOLDER_KEYS = 100
@@ -14,27 +14,38 @@ const NAMES = {
   watch: 'agent: wake the watchers of a key',
 }
 
+const COLD_NAME = `${NAMES.folder}, no warm-up`
+
+/** The last value of each path, in base64. */
+const values = new WeakMap<RunningAgent, Map<string, string>>()
 let writes = 0
 
 export const part: Part = async (bench) => {
-  if (!bench.wants(...Object.values(NAMES))) return
+  const prefix = `kv/${bench.keyPrefix('kv', '/')}`
+  if (bench.wants(...Object.values(NAMES))) await compareWarm(bench, prefix)
+  await compareCold(bench, prefix)
+}
+
+/** Each round starts an agent, which has never listed a folder when the measurement begins. */
+function compareCold(bench: Bench, prefix: string): Promise<void> {
+  const [size = 0] = bench.sizes('cold kv', bench.isQuick ? 5 * FOLDER_KEYS : 5000)
+  const roundOf = (product: AgentSetup['product']) => async (): Promise<number> => {
+    await using agent = await RunningAgent.start({ product })
+    await agent.costOf(size, 64, (i) => put(agent, keyPath(prefix, i)))
+    return await changeAndList(agent, prefix, `${prefix}0/`, FOLDER_KEYS)
+  }
+  return bench.compare({ name: COLD_NAME, via: 'HTTP', size, of: 'keys' }, roundOf('hearsay'), {
+    name: 'Consul',
+    round: roundOf('Consul'),
+    target: 1,
+  })
+}
+
+async function compareWarm(bench: Bench, prefix: string): Promise<void> {
   await using ours = await RunningAgent.start({ product: 'hearsay' })
   await using theirs = await RunningAgent.start({ product: 'Consul' })
   const agents = [ours, theirs] as const
-  const prefix = `kv/${bench.keyPrefix('kv', '/')}`
-  const pathOf = (i: number): string => `${prefix}${Math.floor(i / FOLDER_KEYS)}/key-${i}`
-  const values = new Map(agents.map((agent) => [agent, new Map<string, string>()]))
-
-  const put = async (agent: RunningAgent, path: string): Promise<void> => {
-    const value = String(++writes).padEnd(VALUE_BYTES, '.')
-    agent.expect(String((await agent.call(path, value)).body).trim() === 'true', `PUT ${path}`)
-    values.get(agent)?.set(path, btoa(value))
-  }
-  const verify = (agent: RunningAgent, { body }: Reply, count: number): void => {
-    const entries = JSON.parse(body.toString()) as { Key: string; Value: string }[]
-    const isCurrent = entries.every(({ Key, Value }) => values.get(agent)?.get(`kv/${Key}`) === Value)
-    agent.expect(entries.length === count && isCurrent, `${entries.length} of ${count} keys, or an old value`)
-  }
+  const pathOf = (i: number): string => keyPath(prefix, i)
 
   let filled = 0
   for (const size of bench.sizes('kv', 1.4 * FOLDER_KEYS)) {
@@ -47,16 +58,11 @@ export const part: Part = async (bench) => {
     await compareAgents(bench, { ...work, name: NAMES.put, target: 2 }, agents, (agent) =>
       agent.costOf(1000, IN_FLIGHT, (i) => put(agent, pathOf(i % size))),
     )
-    const changeAndList = (agent: RunningAgent, folder: string, keys: number): Promise<number> =>
-      agent.costOf(Math.min(150, Math.ceil(100_000 / keys)), 1, async (i) => {
-        await put(agent, pathOf((i * 7919) % keys))
-        verify(agent, await agent.call(`${folder}?recurse`), keys)
-      })
     await compareAgents(bench, { ...work, name: NAMES.all, items: size }, agents, (agent) =>
-      changeAndList(agent, prefix, size),
+      changeAndList(agent, prefix, prefix, size),
     )
     await compareAgents(bench, { ...work, name: NAMES.folder }, agents, (agent) =>
-      changeAndList(agent, `${prefix}0/`, FOLDER_KEYS),
+      changeAndList(agent, prefix, `${prefix}0/`, FOLDER_KEYS),
     )
   }
 
@@ -80,4 +86,28 @@ export const part: Part = async (bench) => {
     const work = { name: NAMES.watch, via: 'HTTP', size, of: 'watchers', items: size, target: 1 }
     await compareAgents(bench, work, agents, (agent) => wake(agent, size))
   }
+}
+
+/** Returns the cost of changing one of a folder's keys, and then listing the folder. */
+function changeAndList(agent: RunningAgent, prefix: string, folder: string, keys: number): Promise<number> {
+  return agent.costOf(Math.min(150, Math.ceil(100_000 / keys)), 1, async (i) => {
+    await put(agent, keyPath(prefix, (i * 7919) % keys))
+    verify(agent, await agent.call(`${folder}?recurse`), keys)
+  })
+}
+
+function keyPath(prefix: string, i: number): string {
+  return `${prefix}${Math.floor(i / FOLDER_KEYS)}/key-${i}`
+}
+
+async function put(agent: RunningAgent, path: string): Promise<void> {
+  const value = String(++writes).padEnd(VALUE_BYTES, '.')
+  agent.expect(String((await agent.call(path, value)).body).trim() === 'true', `PUT ${path}`)
+  values.getOrInsertComputed(agent, () => new Map()).set(path, btoa(value))
+}
+
+function verify(agent: RunningAgent, { body }: Reply, count: number): void {
+  const entries = JSON.parse(body.toString()) as { Key: string; Value: string }[]
+  const isCurrent = entries.every(({ Key, Value }) => values.get(agent)?.get(`kv/${Key}`) === Value)
+  agent.expect(entries.length === count && isCurrent, `${entries.length} of ${count} keys, or an old value`)
 }

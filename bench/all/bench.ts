@@ -1,5 +1,6 @@
 import { namedSeed, randomFloat, randomInt, Rng } from 'hearsay-common'
 import { summarize } from '../support/statistics.ts'
+import type { Timing } from '../support/stopwatch.ts'
 
 /** One kind of work at one size. */
 export interface Work {
@@ -19,14 +20,24 @@ export interface Work {
 }
 
 /** Runs some operations, and returns the cost of one. It must throw if a result is wrong. */
-export type Round = () => Promise<number>
+export type Round<Result = number> = () => Promise<Result>
 
 /** What hearsay is compared with. */
-export interface Rival {
+export interface Rival<Result = number> {
   readonly name: string
-  readonly round: Round
+  readonly round: Round<Result>
   /** The highest acceptable ratio. Default: 2. */
   readonly target?: number
+}
+
+/** The results of one round, in the order of a comparison's works. */
+export type Figures = readonly number[]
+
+/** The rounds behind some rows. */
+export interface Comparison {
+  readonly works: readonly Work[]
+  readonly ours: Round<Figures>
+  readonly rivals: readonly Rival<Figures>[]
 }
 
 /** A line of the table. Costs are medians, and `ratio` is the median of the rounds' ratios. */
@@ -49,8 +60,22 @@ export interface BenchOptions {
   readonly only?: RegExp | undefined
   /** Measures only the smallest size, in one round. That verifies the results, but its figures mean little. */
   readonly isQuick?: boolean
+  /** The measured rounds of all work that does not fix their number. Default: 3. */
+  readonly rounds?: number | undefined
+  /** Replaces the rivals of each comparison. Without any, the comparison is not measured. */
+  readonly chooseRivals?: (comparison: Comparison) => Promise<readonly Rival<Figures>[]>
   readonly onRow: (row: Row) => void
 }
+
+/** More is better in this unit, so its ratios are the rival's figure divided by hearsay's. */
+const THROUGHPUT_UNIT = 'operations/s'
+
+/** The rows that a {@link Timing} gives. */
+export const TIMINGS: readonly { readonly name: string; readonly unit: string; readonly field: keyof Timing }[] = [
+  { name: 'median latency', unit: 'ms', field: 'medianMs' },
+  { name: 'p99 latency', unit: 'ms', field: 'p99Ms' },
+  { name: 'throughput', unit: THROUGHPUT_UNIT, field: 'perSecond' },
+]
 
 const WORDS = ['user', 'session', 'cart', 'feature-flags', 'org', 'eu-west-1', 'inventory', 'v2']
 
@@ -87,30 +112,58 @@ export class Bench {
   }
 
   /** Adds one row for each rival, unless the work is not selected. */
-  async compare(work: Work, ours: Round, ...rivals: readonly Rival[]): Promise<void> {
-    if (!this.wants(work.name)) return
+  compare(work: Work, ours: Round, ...rivals: readonly Rival[]): Promise<void> {
+    return this.#compare([work], (cost) => [cost], ours, rivals)
+  }
+
+  /** Adds the rows of {@link TIMINGS} for each rival, from the same rounds. Their names add the timing to the work's. */
+  compareTimings(work: Work, ours: Round<Timing>, ...rivals: readonly Rival<Timing>[]): Promise<void> {
+    const works = TIMINGS.map(({ name, unit }) => ({ ...work, name: `${work.name}, ${name}`, unit }))
+    return this.#compare(works, (timing) => TIMINGS.map(({ field }) => timing[field]), ours, rivals)
+  }
+
+  /** Returns whether {@link compareTimings} would measure this work. */
+  wantsTimings(name: string): boolean {
+    return this.wants(...TIMINGS.map((timing) => `${name}, ${timing.name}`))
+  }
+
+  async #compare<Result>(
+    works: readonly Work[],
+    figuresOf: (result: Result) => Figures,
+    ours: Round<Result>,
+    rivals: readonly Rival<Result>[],
+  ): Promise<void> {
+    if (!this.wants(...works.map(({ name }) => name))) return
+    const withFigures = (round: Round<Result>) => async (): Promise<Figures> => figuresOf(await round())
+    const given = {
+      works,
+      ours: withFigures(ours),
+      rivals: rivals.map((rival) => ({ ...rival, round: withFigures(rival.round) })),
+    }
+    const chosen = (await this.#options.chooseRivals?.(given)) ?? given.rivals
+    if (chosen.length > 0) await this.#takeTurns({ ...given, rivals: chosen })
+  }
+
+  async #takeTurns({ works, ours, rivals }: Comparison): Promise<void> {
     const { isQuick = false, onRow } = this.#options
-    const results: number[][] = []
-    for (let left = isQuick ? 1 : 1 + (work.rounds ?? 3); left > 0; left--) {
-      const costs = [await ours()]
-      for (const { round } of rivals) costs.push(await round())
-      results.push(costs)
+    const rounds = works[0]?.rounds ?? this.#options.rounds ?? 3
+    const results: Figures[][] = []
+    for (let left = isQuick ? 1 : 1 + rounds; left > 0; left--) {
+      const sides = [await ours()]
+      for (const { round } of rivals) sides.push(await round())
+      results.push(sides)
     }
-    const median = (of: (costs: number[]) => number | undefined): number =>
-      summarize(results.slice(isQuick ? 0 : 1).map((costs) => of(costs) ?? Number.NaN)).median
-    for (const [i, { name: rival, target = 2 }] of rivals.entries()) {
-      const ratio = median((costs) => (costs[0] as number) / (costs[i + 1] as number))
-      const row = {
-        work,
-        rival,
-        ours: median(([cost]) => cost),
-        theirs: median((costs) => costs[i + 1]),
-        ratio,
-        target,
+    const measured = results.slice(isQuick ? 0 : 1)
+    for (const [position, work] of works.entries())
+      for (const [i, { name: rival, target = 2 }] of rivals.entries()) {
+        const pairs = measured.map((sides) => [sides[0]?.[position], sides[i + 1]?.[position]] as [number, number])
+        const median = (of: (our: number, their: number) => number): number =>
+          summarize(pairs.map((pair) => of(...pair))).median
+        const ratio = median((our, their) => (work.unit === THROUGHPUT_UNIT ? their / our : our / their))
+        const row = { work, rival, ours: median((our) => our), theirs: median((_, their) => their), ratio, target }
+        this.rows.push(row)
+        onRow(row)
       }
-      this.rows.push(row)
-      onRow(row)
-    }
   }
 
   #random(name: string): () => number {

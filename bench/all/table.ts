@@ -5,6 +5,12 @@ const MAX_GROWTH = 2
 const FIGURE = new Intl.NumberFormat('en-US', { maximumSignificantDigits: 3 })
 const RATIO = new Intl.NumberFormat('en-US', { minimumSignificantDigits: 2, maximumSignificantDigits: 2 })
 
+/** The first two lines of the Markdown table. */
+export const TABLE_HEAD: string = [
+  '| Work | Through | Size | Rival | Unit | hearsay | Rival | Ratio | Target |',
+  '|---|---|--:|---|---|--:|--:|--:|--:|',
+].join('\n')
+
 /** Formats one line of the Markdown table. A ratio that misses its target is bold. */
 export function formatRow({ work, rival, ours, theirs, ratio, target }: Row): string {
   const { name, via, unit = 'µs CPU' } = work
@@ -15,9 +21,7 @@ export function formatRow({ work, rival, ours, theirs, ratio, target }: Row): st
 
 /** Formats the table, with the worst ratio first. */
 export function formatTable(rows: readonly Row[]): string {
-  const head = '| Work | Through | Size | Rival | Unit | hearsay | Rival | Ratio | Target |'
-  const lines = rows.toSorted((a, b) => b.ratio - a.ratio).map(formatRow)
-  return [head, '|---|---|--:|---|---|--:|--:|--:|--:|', ...lines].join('\n')
+  return [TABLE_HEAD, ...rows.toSorted((a, b) => b.ratio - a.ratio).map(formatRow)].join('\n')
 }
 
 /** Describes each kind of work whose cost per item more than doubles from one size to the next. */

@@ -3,6 +3,7 @@ import { builtScript } from '../../test/support/project.ts'
 import { ForkedProcess } from '../support/forked-process.ts'
 import { cpuMicrosecondsOf, residentMiB } from '../support/process-cost.ts'
 import { type ReplicatedRedis, startReplicatedRedis, usedBytesOf } from '../support/redis.ts'
+import type { Timing } from '../support/stopwatch.ts'
 import type { Command, Load, Result } from './member-process.ts'
 
 type Member = ForkedProcess<Command, Result>
@@ -49,6 +50,11 @@ export class MapCluster implements AsyncDisposable {
   /** Runs a load on the first process. Returns the CPU time of all processes per operation, in microseconds. */
   async run(load: Load): Promise<number> {
     return (await this.cpuOf(() => this.members[0].request(load))) / load.count
+  }
+
+  /** Runs a load on the first process, and returns its latency and throughput. */
+  async time(load: Load): Promise<Timing> {
+    return (await this.members[0].request({ ...load, isTimed: true })).timing as Timing
   }
 
   /** Returns the memory of the processes that hold the keys, after a garbage collection. */

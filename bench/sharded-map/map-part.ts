@@ -77,4 +77,21 @@ export const part: Part = async (bench) => {
         { name: `map: ${type}, one at a time`, size: bytes, of: 'bytes', items: bytes },
         { type, bytes, keys: 500, count: 2000, inFlight: 1 },
       )
+
+  for (const [inFlight, count, how] of [
+    [1, 3000, 'one at a time'],
+    [IN_FLIGHT, OPERATIONS, `${IN_FLIGHT} in flight`],
+  ] as const)
+    for (const type of ['set', 'get'] as const) {
+      const name = `map: ${type}, ${how}`
+      if (!bench.wantsTimings(name)) continue
+      const load = { type, prefix, keys: 500, bytes: SMALL_BYTES, count: bench.isQuick ? 500 : count, inFlight }
+      for (const cluster of [ours, plain, secure]) await cluster.run({ ...load, type: 'set', count: load.keys })
+      await bench.compareTimings(
+        { name, via: 'library', size: SMALL_BYTES, of: 'bytes' },
+        () => ours.time(load),
+        { name: 'Redis', round: () => plain.time(load) },
+        { name: 'Redis, TLS, WAIT', round: () => secure.time(load) },
+      )
+    }
 }

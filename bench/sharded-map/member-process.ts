@@ -5,6 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { createNode } from 'hearsay'
 import { ring, type ShardedMap, shardedMap } from 'hearsay/plugins'
 import { serveParent } from '../support/forked-process.ts'
+import { Stopwatch, type Timing } from '../support/stopwatch.ts'
 import type { AdapterName } from './adapter-clients.ts'
 import { type KeyValueClient, mapClient, type RedisSettings, redisClient } from './map-clients.ts'
 
@@ -19,6 +20,8 @@ export interface Load {
   readonly ttlMs?: number
   /** The library through which the operations go, if any. */
   readonly adapter?: AdapterName
+  /** Whether each operation is timed. */
+  readonly isTimed?: boolean
 }
 
 /** A command of the parent. */
@@ -41,6 +44,7 @@ export interface Result {
   readonly usedBytes?: number
   /** The number of owned keys and backups. */
   readonly copies?: number
+  readonly timing?: Timing
 }
 
 const delays = monitorEventLoopDelay({ resolution: 10 })
@@ -77,8 +81,7 @@ serveParent<Command, Result>(async (command) => {
       return { address: node.address }
     }
     default:
-      await run(command)
-      return {}
+      return run(command)
   }
 })
 
@@ -90,14 +93,17 @@ async function clientOf(name: AdapterName): Promise<KeyValueClient> {
   return adapters.get(name) as KeyValueClient
 }
 
-async function run(load: Load): Promise<void> {
-  const isRight = operationOf(load.adapter === undefined ? direct : await clientOf(load.adapter), load)
+async function run(load: Load): Promise<Result> {
+  const operation = operationOf(load.adapter === undefined ? direct : await clientOf(load.adapter), load)
+  const stopwatch = load.isTimed === true ? new Stopwatch() : undefined
+  const isRight = stopwatch?.wrap(operation) ?? operation
   let next = 0
   const work = async (): Promise<void> => {
     while (next < load.count)
       if (!(await isRight(next++ % load.keys))) throw new Error(`${load.type} has given a wrong result`)
   }
   await Promise.all(Array.from({ length: load.inFlight }, work))
+  return stopwatch === undefined ? {} : { timing: stopwatch.stop() }
 }
 
 /** Returns a function that runs the operation on a key, and resolves with whether its result is right. */

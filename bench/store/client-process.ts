@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { HearsayNode, NodeOptions, ReplicatedStore } from 'hearsay'
 import { waitUntil } from '../../test/support/wait-until.ts'
 import { serveParent } from '../support/forked-process.ts'
+import { Stopwatch, type Timing } from '../support/stopwatch.ts'
 
 /** Operations on the keys with the numbers from `first` to `first + count - 1`, modulo `keys`. */
 export interface Load {
@@ -15,6 +16,8 @@ export interface Load {
   readonly inFlight: number
   /** A part of each value, so that a read can tell the latest write from an earlier one. */
   readonly edition: number
+  /** Whether each write is timed. */
+  readonly isTimed?: boolean
 }
 
 /** A command of the parent. `address` is that of Redis, or of a seed. */
@@ -34,6 +37,8 @@ export type Command =
 export interface Status {
   readonly address: string | undefined
   readonly digest: string | undefined
+  /** The writes of the last load, if it was timed. */
+  readonly timing: Timing | undefined
 }
 
 interface Client {
@@ -49,10 +54,11 @@ let node: HearsayNode | undefined
 let openStore: (folder: string | undefined) => Promise<ReplicatedStore>
 let store: ReplicatedStore | undefined
 let client: Client
+let timing: Timing | undefined
 
 serveParent<Command, Status>(async (command) => {
   await execute(command)
-  return { address: node?.address, digest: store?.digest }
+  return { address: node?.address, digest: store?.digest, timing }
 })
 
 /** It imports each library late, so that a restart loads only its own. */
@@ -102,7 +108,10 @@ function nodeOptions(seed: string | undefined): Pick<NodeOptions, 'bind' | 'key'
 }
 
 /** Consecutive numbers give scattered keys, which are the worst case for a B-tree. */
-async function run({ type, prefix, first, count, keys, inFlight, edition }: Load): Promise<void> {
+async function run({ type, prefix, first, count, keys, inFlight, edition, isTimed }: Load): Promise<void> {
+  const set = (key: string, value: string): Promise<unknown> => client.set(key, value)
+  const stopwatch = isTimed === true ? new Stopwatch() : undefined
+  const write = stopwatch?.wrap(set) ?? set
   let next = first
   const work = async (): Promise<void> => {
     while (next < first + count) {
@@ -110,9 +119,10 @@ async function run({ type, prefix, first, count, keys, inFlight, edition }: Load
       const key = prefix + (Math.imul(number, 0x9e3779b1) >>> 0).toString(36)
       const start = (number + edition) % VALUE_BYTES
       const value = NOISE.slice(start, start + VALUE_BYTES)
-      if (type === 'write') await client.set(key, value)
+      if (type === 'write') await write(key, value)
       else if ((await client.get(key)) !== value) throw new Error(`${key} has a wrong value`)
     }
   }
   await Promise.all(Array.from({ length: inFlight }, work))
+  timing = stopwatch?.stop()
 }

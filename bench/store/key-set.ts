@@ -1,13 +1,15 @@
 import type { Round } from '../all/bench.ts'
+import type { Timing } from '../support/stopwatch.ts'
 import type { Load } from './client-process.ts'
 import type { System } from './systems.ts'
 
-const IN_FLIGHT = 100
+/** The concurrent operations of a row, unless its name says otherwise. */
+export const IN_FLIGHT = 100
 /** Enough to fill a system quickly, where that is not measured. */
 const BULK_IN_FLIGHT = 2000
 const OPERATIONS = 5000
-/** The rounds of a row, including the one that warms up. */
-const ROUNDS = 4
+/** The measured rounds of a fill, which follow one that warms up. */
+export const FILL_ROUNDS = 3
 
 /** The growing set of keys in one system, whose values have 100 bytes. */
 export class KeySet {
@@ -40,7 +42,7 @@ export class KeySet {
 
   /** Returns a round that adds its share of the keys that are missing from `size`. */
   fill(size: number): Round {
-    const count = Math.floor((size - this.#keys) / ROUNDS)
+    const count = Math.floor((size - this.#keys) / (1 + FILL_ROUNDS))
     return () => this.#add(count, IN_FLIGHT)
   }
 
@@ -48,6 +50,11 @@ export class KeySet {
   overwrite(count: number = OPERATIONS, inFlight: number = IN_FLIGHT): Promise<number> {
     const { first = 0, count: before = 0 } = this.#latest ?? {}
     return this.#write(first + before, count, inFlight)
+  }
+
+  /** Repeats the last write with `inFlight` callers, and returns its latency and throughput. */
+  timeWrites(count: number, inFlight: number): Promise<Timing> {
+    return this.#system.time({ ...this.sample, type: 'write', count, inFlight })
   }
 
   /** Returns the cost of one read. */

@@ -1,10 +1,14 @@
 /** Replicated stores and stored maps, beside Redis with a replica. The CPU time of all processes counts. */
 import type { Bench, Part, Work } from '../all/bench.ts'
-import { KeySet } from './key-set.ts'
+import { FILL_ROUNDS, IN_FLIGHT, KeySet } from './key-set.ts'
 import { MapSystem, RedisSystem, StoreSystem } from './systems.ts'
 
 const SINGLE_WRITES = 500
 const WARM_UP_KEYS = 500
+const TIMED_WRITES = [
+  { name: `stored map: write, ${IN_FLIGHT} in flight`, inFlight: IN_FLIGHT, count: 10_000 },
+  { name: 'stored map: write, one at a time', inFlight: 1, count: 1000 },
+] as const
 
 /** A store in memory. */
 export const store: Part = (bench) => compareStore(bench, 'store', false)
@@ -15,6 +19,7 @@ export const durableStore: Part = (bench) => compareStore(bench, 'durable store'
 /** A sharded map with data directories: on three processes, and the restart of a single one. */
 export const storedMap: Part = async (bench) => {
   if (bench.wants(...writeRows('stored map'))) await compareMapWrites(bench)
+  if (TIMED_WRITES.some(({ name }) => bench.wantsTimings(name))) await compareMapTimings(bench)
   if (bench.wants('stored map: restart')) await compareRestarts(bench)
 }
 
@@ -56,6 +61,18 @@ async function compareMapWrites(bench: Bench): Promise<void> {
     await compareWrites(bench, 'stored map', size, sets, 'Redis, appendfsync always')
 }
 
+async function compareMapTimings(bench: Bench): Promise<void> {
+  await using ours = new MapSystem()
+  await using redis = new RedisSystem()
+  await Promise.all([ours.start(3), redis.start({ isDurable: true, hasReplica: true })])
+  const sets = await warmUp(bench, ours, redis)
+  for (const { name, count, inFlight } of TIMED_WRITES)
+    await bench.compareTimings(workOf(name, WARM_UP_KEYS), () => sets[0].timeWrites(count, inFlight), {
+      name: 'Redis, appendfsync always',
+      round: () => sets[1].timeWrites(count, inFlight),
+    })
+}
+
 async function compareRestarts(bench: Bench): Promise<void> {
   await using ours = new MapSystem()
   await using redis = new RedisSystem()
@@ -87,7 +104,10 @@ async function compareWrites(
   name: string,
 ): Promise<void> {
   const [fill, single, write] = writeRows(feature)
-  await bench.compare(workOf(fill, size), ours.fill(size), { name, round: theirs.fill(size) })
+  await bench.compare({ ...workOf(fill, size), rounds: FILL_ROUNDS }, ours.fill(size), {
+    name,
+    round: theirs.fill(size),
+  })
   for (const set of [ours, theirs]) await set.growTo(size)
   await bench.compare(workOf(single, size), () => ours.overwrite(SINGLE_WRITES, 1), {
     name,

@@ -7,6 +7,7 @@ import { PeerServer } from '../../test/support/peer-server.ts'
 import { waitUntil } from '../../test/support/wait-until.ts'
 import { ForkedProcess } from '../support/forked-process.ts'
 import { cpuMicrosecondsOf, residentMiB } from '../support/process-cost.ts'
+import type { Timing } from '../support/stopwatch.ts'
 import type { Command, Load, Status } from './client-process.ts'
 
 type Client = ForkedProcess<Command, Status>
@@ -23,6 +24,13 @@ export abstract class System implements AsyncDisposable {
   async run(load: Load): Promise<number> {
     const work = async (): Promise<void> => this.settle(await this.client.request(load))
     return (await cpuMicrosecondsOf([...this.processes], work)) / load.count
+  }
+
+  /** Returns the latency and the throughput of a load's writes. */
+  async time(load: Load): Promise<Timing> {
+    const status = await this.client.request({ ...load, isTimed: true })
+    await this.settle(status)
+    return status.timing as Timing
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
