@@ -20,6 +20,7 @@ export interface Cost {
   readonly deployBytes: number
 }
 
+const CONNECT_MS = 500
 const SETTLE_MS = 10_000
 /** Unused connections close within this time. */
 const CLOSE_MS = 70_000
@@ -34,6 +35,7 @@ export async function measure(feature: Feature, size: number): Promise<Cost> {
   const options = { ...feature.options(size), key: new Uint8Array(32), swim: { pushPullIntervalMs: 0 } }
   const nodes: HearsayNode[] = await net.createCluster(size, options)
   const at = (position: number): HearsayNode => nodes.at(position) as HearsayNode
+  await net.advance(CONNECT_MS) // or the bytes of all members' first connections would count as those of one push-pull
   const { streamBytes } = net.counters
   await net.settle(at(1).join(at(0).address))
   const pushPullBytes = net.counters.streamBytes - streamBytes

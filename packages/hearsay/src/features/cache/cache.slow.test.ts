@@ -25,6 +25,16 @@ async function cluster(
 
 const never = () => new Promise<never>(() => {})
 
+it('keeps about 16 idle connections per member, also if it learns of all members at once', async () => {
+  const size = 100
+  const net = virtualNetwork()
+  await net.createCluster(size, { plugins: [cache()], swim: { pushPullIntervalMs: 0 } })
+  await net.advance(1000)
+  const perMember = net.counters.streamBytes / size // such a connection carries one byte
+  expect(perMember).toBeGreaterThan(14)
+  expect(perMember).toBeLessThan(18)
+})
+
 describe('wrap', () => {
   it('shares one load among concurrent calls, and serves the entry until its TTL', async () => {
     const { net, caches } = await cluster(2, { ttlMs: 60_000 })

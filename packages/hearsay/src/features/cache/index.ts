@@ -1,4 +1,5 @@
 import { checkOptions, listNames, positiveNumbers } from 'hearsay-common'
+import type { PeerId } from '../../core/env.ts'
 import type { RuntimeEvent } from '../../core/event.ts'
 import { instanceIn } from '../../node/metadata.ts'
 import type { Plugin } from '../../node/plugin.ts'
@@ -75,11 +76,14 @@ export function cache(options: CachePluginOptions = {}): Plugin<CacheApi, never,
         context.warn({ code: 'ERR_MEMBER_LOST', message, peer: name })
       })
       // A firewall can refuse a connection too, so between hosts only a closed idle connection proves an exit.
-      mounted.on('member-joined', ({ member: { node: name, peer } }) => {
+      const watchIfChosen = (name: string, peer: PeerId): void => {
         const other = mounted.peers.instanceOf(peer)
-        if (other !== undefined && (instance + other) % mounted.peers.neighbors.length < WATCHERS)
+        if (node.isClosed || other === undefined || membership.swim.layer.find(name)?.peer !== peer) return
+        if ((instance + other) % mounted.peers.neighbors.length < WATCHERS)
           membership.liveness.watch({ name, instance: other, peer })
-      })
+      }
+      // A member list arrives one member at a time. The choice needs its full size, or it would favor the first members.
+      mounted.on('member-joined', ({ member }) => host.defer(() => watchIfChosen(member.node, member.peer)))
       mounted.on('member-gone', ({ member }) => {
         if (membership.liveness.hasExited(instanceIn(member.meta) ?? 0)) context.run(() => layer.onRefused(member.peer))
       })
