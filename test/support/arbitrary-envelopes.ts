@@ -556,12 +556,7 @@ export const envelopes: fc.Arbitrary<Envelope> = fc.oneof(
     records: bytes,
   }),
   ...[RING_TAGS.ping, RING_TAGS.pong, RING_TAGS.unreachable].map((tag) => of(RING_PROTOCOL, tag, {})),
-  of(MAP_PROTOCOL, MAP_TAGS.exchange, {
-    requests: few(
-      fc.record({ id: uint, map: topic, key: topic, trace: topic, needsMerge: fc.boolean(), batch: bytes }),
-    ),
-    replies: few(fc.record({ id: uint, status: uint, body: bytes })),
-  }),
+  of(MAP_PROTOCOL, MAP_TAGS.exchange, { map: topic, items: bytes }),
   of(HEARTBEAT_PROTOCOL, HEARTBEAT_TAGS.heartbeat, { instanceId: uint, sequence: uint }),
   of(CYCLON_PROTOCOL, CYCLON_TAGS.join, {}),
   of(CYCLON_PROTOCOL, CYCLON_TAGS.walk, { newcomer: peer, hops: uint }),

@@ -1,5 +1,5 @@
 import { DecodeError } from './error-classes.ts'
-import { MAX_INLINE_BYTES } from './latin1.ts'
+import { decodeLatin1, MAX_INLINE_BYTES } from './latin1.ts'
 import { decodeUtf8 } from './utf8.ts'
 import { VarintReader } from './varint.ts'
 
@@ -23,10 +23,11 @@ export class ByteReader {
   readonly #bytes: Uint8Array
   readonly #length: number
 
-  constructor(bytes: Uint8Array, maxTimestampMs: number = Number.POSITIVE_INFINITY) {
-    this.#reader = new VarintReader(bytes)
+  /** @param length - How many of the bytes are input. */
+  constructor(bytes: Uint8Array, maxTimestampMs: number = Number.POSITIVE_INFINITY, length: number = bytes.length) {
+    this.#reader = new VarintReader(bytes, 0, length)
     this.#bytes = bytes
-    this.#length = bytes.length
+    this.#length = length
     this.maxTimestampMs = maxTimestampMs
   }
 
@@ -44,9 +45,8 @@ export class ByteReader {
   integer(label: string, min = 0, max: number = Number.MAX_SAFE_INTEGER): number {
     const { at } = this.#reader
     const value = this.#reader.next()
-    if (Number.isNaN(value)) throw new DecodeError(`${label} is truncated or too large`, at)
-    if (value < min || value > max) throw new DecodeError(`${label} is ${value}, not in ${min}…${max}`, at)
-    return value
+    if (value >= min && value <= max) return value
+    throw badInteger(label, value, min, max, at)
   }
 
   /**
@@ -55,7 +55,10 @@ export class ByteReader {
    * @throws {DecodeError}
    */
   count(label: string, min = 0): number {
-    return this.integer(`the number of ${label}`, min, this.#length - this.#reader.at)
+    const { at } = this.#reader
+    const count = this.#reader.next()
+    if (count >= min && count <= this.#length - at) return count
+    throw badInteger(`the number of ${label}`, count, min, this.#length - at, at)
   }
 
   /** Reads `length` bytes without copying them. @throws {DecodeError} */
@@ -84,7 +87,7 @@ export class ByteReader {
 
   /** Reads and copies length-prefixed bytes. @throws {DecodeError} */
   bytes(label: string): Uint8Array {
-    return this.copy(label, this.integer(`the length of ${label}`))
+    return this.copy(label, this.#lengthOf(label))
   }
 
   /** @internal Reads and copies `length` bytes. @throws {DecodeError} */
@@ -97,6 +100,14 @@ export class ByteReader {
     return copy
   }
 
+  /** @internal Reads `length` bytes as a string with one character per byte. @throws {DecodeError} */
+  latin1(label: string, length: number): string {
+    const { at } = this.#reader
+    if (!(at + length <= this.#length)) this.fail(`${label} is truncated`)
+    this.#reader.skip(length)
+    return decodeLatin1(this.#bytes, at, at + length)
+  }
+
   /** Returns a copy of all remaining bytes. */
   rest(): Uint8Array {
     return new Uint8Array(this.raw('the rest', this.#length - this.#reader.at))
@@ -104,7 +115,7 @@ export class ByteReader {
 
   /** Reads a length-prefixed UTF-8 string. @throws {DecodeError} */
   text(label: string): string {
-    const length = this.integer(`the length of ${label}`)
+    const length = this.#lengthOf(label)
     const { at } = this.#reader
     if (at + length > this.#length) this.fail(`${label} is truncated`)
     this.#reader.skip(length)
@@ -152,4 +163,16 @@ export class ByteReader {
   end(): void {
     if (!this.#reader.isAtEnd) this.fail('unexpected trailing bytes')
   }
+
+  #lengthOf(label: string): number {
+    const { at } = this.#reader
+    const length = this.#reader.next()
+    if (length >= 0) return length
+    throw badInteger(`the length of ${label}`, length, 0, Number.MAX_SAFE_INTEGER, at)
+  }
+}
+
+function badInteger(label: string, value: number, min: number, max: number, at: number): DecodeError {
+  const problem = Number.isNaN(value) ? 'truncated or too large' : `${value}, not in ${min}…${max}`
+  return new DecodeError(`${label} is ${problem}`, at)
 }

@@ -1,4 +1,4 @@
-import { MAX_INLINE_BYTES, writeLatin1 } from './latin1.ts'
+import { decodeLatin1, MAX_INLINE_BYTES, writeLatin1 } from './latin1.ts'
 import type { Slab } from './slab.ts'
 import { utf8Length, writeUtf8 } from './utf8.ts'
 import { MAX_VARINT_BYTES, writeVarint } from './varint.ts'
@@ -16,12 +16,14 @@ const DOUBLE = new DataView(new ArrayBuffer(8))
  */
 export class ByteWriter {
   readonly #slab: Slab | undefined
-  #bytes: Uint8Array = new Uint8Array(MAX_INLINE_BYTES)
+  #bytes: Uint8Array
   #length = 0
 
   /** @internal The slab supplies the memory for a short-lived message, which is cheaper than a buffer of its own. */
-  constructor(slab?: Slab) {
+  constructor(slab?: Slab, capacity: number = MAX_INLINE_BYTES) {
     this.#slab = slab
+    this.#bytes =
+      slab === undefined || capacity <= MAX_INLINE_BYTES ? new Uint8Array(capacity) : slab.allocate(capacity)
   }
 
   /** The number of bytes written. */
@@ -96,6 +98,11 @@ export class ByteWriter {
     return length > MAX_INLINE_BYTES ? this.#bytes.subarray(0, length) : this.#bytes.slice(0, length)
   }
 
+  /** @internal Returns the bytes written, as a string with one character per byte. */
+  toLatin1(): string {
+    return decodeLatin1(this.#bytes, 0, this.#length)
+  }
+
   /** Reserves `length` bytes and returns their offset. */
   #grow(length: number): number {
     this.#makeRoom(length)
@@ -104,7 +111,10 @@ export class ByteWriter {
   }
 
   #makeRoom(length: number): void {
-    if (this.#length + length <= this.#bytes.length) return
+    if (this.#length + length > this.#bytes.length) this.#enlarge(length)
+  }
+
+  #enlarge(length: number): void {
     const size = Math.max(this.#length + length, 2 * this.#bytes.length)
     const larger = this.#slab?.allocate(size + MAX_INLINE_BYTES) ?? new Uint8Array(size)
     larger.set(this.#bytes)

@@ -150,7 +150,8 @@ export const WAIT_RULES: Rules<{ signal: unknown; timeoutMs: unknown }> = { sign
 export function checkOptions<Options extends object>(options: Options, rules: Rules<Options>, owner = ''): Options {
   if (typeOf(options) !== 'object')
     throw badOption(`the options must be an object with some of: ${Object.keys(rules).join(', ')}`)
-  for (const [name, value] of Object.entries(options) as [string, unknown][]) {
+  for (const name of Object.keys(options)) {
+    const value: unknown = options[name as keyof Options]
     const path = owner === '' ? name : `${owner}.${name}`
     if (!Object.hasOwn(rules, name)) throw badOption(describeUnknown(owner, name, Object.keys(rules)), path)
     if (value !== undefined) checkValue(path, value, rules[name as keyof Options])
@@ -187,13 +188,20 @@ export function withDefaults<Options extends object>(defaults: Options, override
  * const limit = checkValue('limit', 'none', [COUNT, choices('none')])
  */
 export function checkValue<T>(path: string, value: T, rule: Rule): T {
+  if (obeys(value, rule)) return value
   const accepted = (Array.isArray(rule) ? rule : [rule]) as readonly (TypeName | Constraint)[]
-  if (accepted.some((one) => (typeof one === 'string' ? one === typeOf(value) : one.test(value)))) return value
   const expected = accepted.map((one) => (typeof one === 'string' ? withArticle(one) : one.expected)).join(' or ')
   // A string in the place of another type may be a misplaced secret, so it is not quoted.
   if (typeof value === 'string' && accepted.every((one) => typeof one === 'string'))
     throw badOption(`${path} is a string, but must be ${expected}`, path)
   throw invalidOption(path, value, expected)
+}
+
+function obeys(value: unknown, rule: Rule): boolean {
+  if (typeof rule === 'string') return rule === typeOf(value)
+  if (!Array.isArray(rule)) return (rule as Constraint).test(value)
+  for (const alternative of rule as readonly Rule[]) if (obeys(value, alternative)) return true
+  return false
 }
 
 /**

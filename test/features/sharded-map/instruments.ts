@@ -2,7 +2,7 @@ import { Link } from '../../../packages/hearsay/src/features/sharded-map/protoco
 import { Primary } from '../../../packages/hearsay/src/features/sharded-map/protocol/primary.ts'
 import { PHASES } from '../../../packages/hearsay/src/features/sharded-map/protocol/records.ts'
 import { Replication } from '../../../packages/hearsay/src/features/sharded-map/protocol/replication.ts'
-import { SHARD_TRANSITIONS, Shard } from '../../../packages/hearsay/src/features/sharded-map/protocol/shard-table.ts'
+import { SHARD_TRANSITIONS, Shard } from '../../../packages/hearsay/src/features/sharded-map/protocol/shard.ts'
 import { TUNING } from '../../../packages/hearsay/src/features/sharded-map/protocol/work.ts'
 import { pick, randomStream } from '../../simulation/whole-node/plan.ts'
 

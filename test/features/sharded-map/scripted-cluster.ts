@@ -123,8 +123,12 @@ class Member implements ShardOwnership, RingPeer {
     this.onChange?.()
   }
 
+  isOwner(shard: number): boolean {
+    return this.placement.owner(shard) === this.self
+  }
+
   serves(shard: number): boolean {
-    return this.isInTerm && this.placement.owner(shard) === this.self
+    return this.isInTerm && this.isOwner(shard)
   }
 
   digest(own: number): number {
@@ -258,7 +262,7 @@ export class ScriptedCluster {
     const stamp = replication.nextStamp(shard)
     const fields = { version: stamp.version, expiresAt: Infinity, label: labelOf('own'), uses: 0, usedAt: 0 }
     const entry = value === undefined ? undefined : new Entry(fields, encodeUtf8(value))
-    replication.write(shard, { ...stamp, kind: 'write', entries: [[key, entry]] }, (isCommitted) =>
+    replication.write(shard, { ...stamp, kind: 'write', entries: [{ key, entry }] }, (isCommitted) =>
       this.#output.push(`${name}: ${isCommitted ? 'commits' : 'aborts'} ${describe(key, entry)}`),
     )
   }
@@ -325,7 +329,9 @@ export class ScriptedCluster {
     if ('copy' in record) return `${record.type} ${describe(key, record.copy.get(key))}`
     if (record.type !== 'change') return `${record.type} ${key}`
     const [written] = record.change.entries
-    return written === undefined ? `mark ${key} with view ${record.change.view}` : `change ${describe(...written)}`
+    return written === undefined
+      ? `mark ${key} with view ${record.change.view}`
+      : `change ${describe(written.key, written.entry)}`
   }
 
   #logState({ name, replication }: Member): void {

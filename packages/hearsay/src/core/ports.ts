@@ -189,7 +189,9 @@ export interface ShardOwnership {
   readonly awaited: readonly { readonly peer: PeerId; readonly isOverdue: boolean }[]
   /** Called synchronously whenever any of the properties above may have changed. */
   onChange: (() => void) | undefined
-  serves(shard: number): boolean
+  isOwner(shard: number): boolean
+  /** @param isInTerm - The value of {@link isInTerm}, if the caller has just read it. */
+  serves(shard: number, isInTerm?: boolean): boolean
   /**
    * Returns a hash of the ring's members and their status versions. Two nodes get the same hash if they know the same
    * members at the same versions.

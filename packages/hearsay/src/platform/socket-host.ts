@@ -1,15 +1,7 @@
 import { getHeapStatistics } from 'node:v8'
 import { Rng } from 'hearsay-common'
 import { detached, type FileSystem } from 'hearsay-common/io'
-import {
-  nextTick,
-  NODE_FILES,
-  performance,
-  setImmediate,
-  setTimeout,
-  type Timeout,
-  wallClock,
-} from 'hearsay-common/node'
+import { NODE_FILES, performance, setImmediate, setTimeout, type Timeout, wallClock } from 'hearsay-common/node'
 import type { TimerId } from '../core/env.ts'
 import type { ClosableStorage, HostCrypto, Lock, NodeHost, TimerTarget } from '../host/host.ts'
 import type { Network } from '../host/network.ts'
@@ -42,7 +34,6 @@ export class SocketHost implements NodeHost {
   readonly #driver: TimerDriver
   readonly #rng = new Rng(Buffer.from(this.crypto.randomBytes(6)).readUIntBE(0, 6))
   readonly #timers = new Set<Timeout>()
-  readonly #afterCallback: (() => void)[] = []
   readonly #sharedFolders: SharedFolders
   readonly #guard: (path: string) => void
   #isClosed = false
@@ -94,7 +85,7 @@ export class SocketHost implements NodeHost {
   }
 
   reportLag(): void {
-    this.#driver.handleInput(() => {})
+    this.#driver.reportLag()
   }
 
   random(): number {
@@ -127,9 +118,8 @@ export class SocketHost implements NodeHost {
     detached(() => setImmediate(() => this.#driver.handleInput(action)))
   }
 
-  /** Runs an action after the current callback. All pending actions share one `process.nextTick()`. */
   afterCallback(action: () => void): void {
-    if (this.#afterCallback.push(action) === 1) detached(() => nextTick(this.#runAfterCallback))
+    this.#driver.afterCallback(action)
   }
 
   free({ buffer, length }: Uint8Array): void {
@@ -178,10 +168,6 @@ export class SocketHost implements NodeHost {
     this.#isClosed = true
     for (const timer of this.#timers) timer.close()
     this.#timers.clear()
-  }
-
-  readonly #runAfterCallback = (): void => {
-    for (const action of this.#afterCallback.splice(0)) this.#driver.handleInput(action)
   }
 }
 

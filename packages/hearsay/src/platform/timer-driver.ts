@@ -1,6 +1,6 @@
 import { TimerHeap } from 'hearsay-common'
 import { detached, rethrowLater } from 'hearsay-common/io'
-import { performance, setImmediate, setTimeout, type Timeout } from 'hearsay-common/node'
+import { nextTick, performance, setImmediate, setTimeout, type Timeout } from 'hearsay-common/node'
 import type { TimerId } from '../core/env.ts'
 import type { TimerTarget } from '../host/host.ts'
 
@@ -38,6 +38,8 @@ export class TimerDriver {
   /** Whether a handler is running. The clock stands still during a handler. */
   #isHandling = false
   #isFiring = false
+  /** The actions that follow the current callback. */
+  #afterwards: (() => void)[] = []
   #datagramsInTurn = 0
   #peakLagMs = 0
   /** The duration of an event loop stall, kept until it is reported to the {@link TimerTarget}. */
@@ -91,14 +93,30 @@ export class TimerDriver {
     this.now()
     this.#isHandling = true
     try {
-      this.#reportLag()
-      handler()
-    } catch (error) {
-      onError?.()
-      this.#onError(error)
+      this.#attempt(handler, onError)
+      this.#finishCallback()
     } finally {
       this.#isHandling = false
     }
+  }
+
+  /** Reports a stall that has not been reported yet. Call it before acting for the application. */
+  reportLag(): void {
+    if (this.#isHandling) return
+    this.now()
+    if (this.#unreportedLagMs === 0) return
+    this.#isHandling = true
+    this.#attempt(() => {})
+    this.#isHandling = false
+    if (this.#afterwards.length > 0) this.#finishNextTick()
+  }
+
+  /**
+   * Runs an action when the current input or timer has been handled. If the application is running instead, all its
+   * actions share one `process.nextTick()`.
+   */
+  afterCallback(action: () => void): void {
+    if (this.#afterwards.push(action) === 1 && !this.#isHandling) this.#finishNextTick()
   }
 
   /**
@@ -119,6 +137,30 @@ export class TimerDriver {
     this.#arm(Number.POSITIVE_INFINITY)
     this.#clock.resume()
   }
+
+  #attempt(handler: () => void, onError?: () => void): void {
+    try {
+      this.#reportLag()
+      handler()
+    } catch (error) {
+      onError?.()
+      this.#onError(error)
+    }
+  }
+
+  #finishCallback(): void {
+    while (this.#afterwards.length > 0) {
+      const actions = this.#afterwards
+      this.#afterwards = []
+      for (const action of actions) this.#attempt(action)
+    }
+  }
+
+  #finishNextTick(): void {
+    detached(() => nextTick(this.#onTick))
+  }
+
+  readonly #onTick = (): void => this.handleInput(() => {})
 
   #arm(dueAt: number): void {
     this.#osTimer?.close()
@@ -173,6 +215,7 @@ export class TimerDriver {
       for (let timer = this.#timers.pop(now); timer !== undefined; timer = this.#timers.pop(now)) {
         this.#target?.onTimer(timer.kind, timer.key)
       }
+      this.#finishCallback()
     } finally {
       this.#isHandling = this.#isFiring = false
       this.#arm(this.#timers.nextAt())

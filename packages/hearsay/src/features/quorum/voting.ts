@@ -151,9 +151,10 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
 
   get term(): number {
     const { lease } = this.#layer
+    const { term } = lease
     // After a step of the wall clock, no timer notifies the layer that the lease has ended.
-    if (lease.isOverdue) this.#context.host.afterCallback(() => this.#update())
-    return lease.term
+    if (term === 0 && lease.isOverdue) this.#context.host.afterCallback(() => this.#update())
+    return term
   }
 
   /**
@@ -217,8 +218,8 @@ export class Voting implements Quorum, QuorumLease, ViewRegister {
 
   /** Whether calls fail instead of waiting, because the outage has been long, or will not end by itself. */
   get isRefusing(): boolean {
-    const needsOperator = this.#attachment.state === 'failed' || this.#layer.phase === 'yielding'
-    return this.#outage.state === 'long' || (this.isCutOff && needsOperator)
+    if (this.#outage.state === 'long') return true
+    return this.isCutOff && (this.#attachment.state === 'failed' || this.#layer.phase === 'yielding')
   }
 
   /** Whether this node waits for a quorum that may return by itself, or has done so until just now. */

@@ -47,14 +47,18 @@ export class AnnouncedWrites {
 
   /** Call it on the owner for each request that writes, because one that changes nothing leaves no recorded result. */
   onServed(key: string, { slot, sequence }: Batch): void {
+    if (this.#byKey.size === 0) return
     const left = this.#byKey.get(key)?.filter((other) => other.slot !== slot || other.sequence > sequence)
     if (left !== undefined) this.#byKey.set(key, left)
   }
 
   /** Returns whether a write of the key has been announced, and may still arrive. */
   isAwaited(key: string): boolean {
-    const announcements = this.#byKey.get(key)
-    if (announcements === undefined) return false
+    const announcements = this.#byKey.size === 0 ? undefined : this.#byKey.get(key)
+    return announcements !== undefined && this.#hasMissing(key, announcements)
+  }
+
+  #hasMissing(key: string, announcements: readonly Announcement[]): boolean {
     const { context, shards } = this.#holder
     const id = shardOf(key)
     return announcements.some(

@@ -2,30 +2,17 @@ import { copyString, HearsayError, randomUint48 } from 'hearsay-common'
 import { Waiters, type WaitOptions } from 'hearsay-common/io'
 import { packTraceContext, type TraceContext } from '../../core/trace-context.ts'
 import { DEFAULT_TIMEOUT_MS, emptyRing, NOT_JOINED, REQUESTS } from '../ring/index.ts'
-import type { RequestOptions } from '../rpc/index.ts'
 import { isAnnounced } from './announced-writes.ts'
-import type { Attempt, Connections, Ticket, Timer } from './connections.ts'
+import type { Connections } from './connections.ts'
 import type { Holder } from './holder.ts'
 import type { MapService } from './map-service.ts'
-import type { Reply } from './protocol/requests.ts'
-import { type Pieces, Rope } from './protocol/rope.ts'
 import { RESULT_MS } from './protocol/change.ts'
-import { MAX_COPIED_BYTES } from './protocol/entry.ts'
 import { shardOf } from './protocol/shards.ts'
-import {
-  type Batch,
-  isLazy,
-  isPeek,
-  isRead,
-  MAX_BATCH,
-  NOTHING,
-  OPERATIONS,
-  type Operation,
-  RETRY,
-  readOutcomes,
-  STATUSES,
-  writeBatch,
-} from './wire.ts'
+import { decodeFound, decodeOutcomes, type Found, isFinal, RETRY, type Reply, STATUSES, YES } from './reply.ts'
+import { BACKOFF_MS, Call, type CallOptions, NONE, Request, RequestAttempt, type Response } from './request.ts'
+import { Rounds } from './rounds.ts'
+import type { Timers } from './timers.ts'
+import { type Batch, isLazy, isPeek, isRead, MAX_BATCH, OPERATIONS, type Operation } from './wire.ts'
 
 /**
  * The longest timeout of an operation. It is limited because retries must end before the key's owner forgets the result
@@ -42,7 +29,6 @@ export const MOVING_MS = 1000
  * once.
  */
 const STARTING_MS = 3000
-const BACKOFF_MS = { min: 2, max: 500 } as const
 /** The most operations that may be queued behind an earlier operation on the same key: per key, and in total. */
 const MAX_QUEUED = { perKey: 50_000, total: 250_000 } as const
 /**
@@ -50,92 +36,20 @@ const MAX_QUEUED = { perKey: 50_000, total: 250_000 } as const
  * them would otherwise starve timers and sockets.
  */
 const LOCAL_PER_TURN = 256
-const NONE: readonly never[] = []
 
-/** How an operation waits. */
-export interface CallOptions extends RequestOptions {
-  /** Whether the operation fails at once if this node knows that it is cut off from the cluster. */
-  readonly failsFast?: boolean
-  /** Whether the operation neither waits for this node's other operations on the same key, nor makes them wait. */
-  readonly isUnordered?: boolean
-  /** `run` is called once if the key's owner has been silent for `afterMs`. That does not cancel the operation. */
-  readonly fallback?: { readonly afterMs: number; run(): void }
-}
-
-/** One operation of the application. */
-class Call {
-  readonly key: string
-  readonly operation: Operation
-  readonly options: CallOptions
-  readonly trace: TraceContext | undefined
-  readonly promise: Promise<Uint8Array>
-  readonly startedAt: number
-  resolve!: (response: Uint8Array) => void
-  reject!: (error: Error) => void
-  fallback: CallOptions['fallback']
-  /** The key's queue, if this call had to wait for an earlier call. The call stays in the queue until it ends. */
-  queue: Set<Call> | undefined
-  request: Request | undefined
-  timer: Timer | undefined
-  onAbort: (() => void) | undefined
-  hasEnded = false
-
-  constructor(key: string, operation: Operation, options: CallOptions, trace: TraceContext | undefined, now: number) {
-    this.key = isRead(operation) ? key : copyString(key) // this node may store it
-    this.operation = operation
-    this.options = options
-    this.trace = trace
-    this.startedAt = now
-    this.fallback = options.fallback
-    this.promise = new Promise((resolve, reject) => {
-      this.resolve = resolve
-      this.reject = reject
-    })
-  }
-}
-
-/** A batch of calls on one key. The calls take effect together, and only once even if the request is retried. */
-class Request implements Batch {
-  readonly key: string
-  readonly shard: number
-  /** The calls, grouped by the operation that answers them. Consecutive reads share one operation. */
-  readonly groups: readonly (readonly Call[])[]
-  readonly operations: readonly Operation[]
-  slot = 0
-  sequence = 0
-  isRetry = false
-  /** When a write was first sent, by the clock that also advances during a pause. */
-  sentAt = 0
-  /** The number of calls that have not ended. */
-  calls = 0
-  queue: Set<Call> | undefined
-  /** The attempts in flight, one per member. Only a read is sent to several members at once. */
-  attempts: readonly (Attempt & { readonly member: string; ticket: Ticket })[] = NONE
-  /** The members that have declined or failed to serve the request since the last backoff. */
-  refusals: readonly string[] = NONE
-  backoffMs: number = BACKOFF_MS.min
-  timer: Timer | undefined
-  hasEnded = false
-
-  constructor(groups: readonly (readonly Call[])[], queue: Set<Call> | undefined) {
-    this.groups = groups
-    this.operations = groups.map((group) => (group[0] as Call).operation)
-    this.key = this.first.key
-    this.shard = shardOf(this.key)
-    this.queue = queue
-    for (const group of groups) {
-      this.calls += group.length
-      for (const call of group) call.request = this
-    }
-  }
-
-  get first(): Call {
-    return this.groups[0]?.[0] as Call
-  }
+/** What holds for all requests of a batch. */
+interface Route {
+  /** The time by the node's clock, which stands still during a pause. */
+  readonly now: number
+  /** Whether requests fail instead of waiting, because the map has no owners or this node knows that it has no quorum. */
+  readonly isRefusing: boolean
+  /** Whether requests can be sent. Otherwise they wait. */
+  readonly isOpen: boolean
 }
 
 /**
- * Sends a map's operations to the holders of their keys.
+ * Sends a map's operations to the holders of their keys. The calls of one event-loop callback start as one batch, for
+ * which the clock, the lease and the quorum are checked once.
  *
  * Each key has one request in flight. Operations that arrive meanwhile form the next request, so a retry cannot reorder
  * them.
@@ -147,71 +61,84 @@ export class MapClient {
   readonly #holder: Holder
   readonly #service: MapService
   readonly #connections: Connections
+  readonly #timers: Timers
+  readonly #rounds: Rounds
+  /** Each request that has not finished is in one of these two. */
   readonly #byKey = new Map<string, Request>()
-  readonly #requests = new Set<Request>()
+  readonly #unordered = new Set<Request>()
   /** The requests that wait for their next attempt. */
   readonly #backingOff = new Set<Request>()
+  /** The finished writes whose slots are free. */
   readonly #freeIds: Pick<Batch, 'slot' | 'sequence'>[] = []
   readonly #waiters: Waiters
   /** Until this time, a node without a cluster counts as starting, and not as cut off. */
   readonly #startsUntil: number
+  /** The next batch: the new calls, the requests to send, and the replies that this node has given to itself. */
+  #started: Call[] = []
+  #ready: Request[] = []
+  #answered: { readonly attempt: RequestAttempt; readonly reply: Reply }[] = []
+  #isBatchDue = false
   #queued = 0
+  /** The operations that this node has served itself since it last yielded to the event loop. */
   #local = 0
   #isWatching = false
 
   /** @param graceMs - How long the node may wait before it starts a cluster. */
   constructor(holder: Holder, service: MapService, connections: Connections, graceMs: number) {
+    const { host } = holder.context
     this.#holder = holder
     this.#service = service
     this.#connections = connections
-    this.#waiters = new Waiters(holder.context.host)
-    this.#startsUntil = holder.context.host.now() + graceMs + STARTING_MS
+    this.#timers = connections.timers
+    // A turn later, so that the callers whose writes have ended last can join the next round.
+    this.#rounds = new Rounds(this.#timers, () => host.defer(() => this.sendAll()))
+    this.#waiters = new Waiters(host)
+    this.#startsUntil = host.now() + graceMs + STARTING_MS
   }
 
-  /**
-   * Runs a read, and returns its response. The result is synchronous if this node can answer from its own
-   * copy. A large value is then the second piece.
-   */
-  read(key: string, operation: Operation, options: CallOptions): Pieces | Promise<Uint8Array> {
-    const response = ++this.#local < LOCAL_PER_TURN ? this.#readAtOnce(key, operation, options) : undefined
-    return response ?? this.run(key, operation, options)
+  /** Runs a read. The result is synchronous if this node can answer from its own copy. */
+  read(key: string, operation: Operation, options: CallOptions): Found | undefined | Promise<Found | undefined> {
+    const mayRead = this.#local < LOCAL_PER_TURN && isPlain(options) && this.#service.mayHold(key)
+    const reply = mayRead ? this.#holder.batch(() => this.#readAtOnce(key, operation)) : undefined
+    return reply === undefined ? (this.#run(key, operation, options) as Promise<Found | undefined>) : reply.found
   }
 
   /** Starts all reads at once, so that later operations follow them. They yield to the event loop at most once. */
-  async readMany(keys: readonly string[], operation: Operation, options: CallOptions): Promise<Pieces[]> {
-    const responses: Pieces[] = []
+  async readMany(keys: readonly string[], operation: Operation, options: CallOptions): Promise<(Found | undefined)[]> {
+    const results: (Found | undefined)[] = []
     const running: Promise<unknown>[] = []
-    for (const [i, key] of keys.entries()) {
-      const response = this.#readAtOnce(key, operation, options)
-      responses.push(response ?? NOTHING)
-      if (response === undefined)
-        running.push(this.run(key, operation, options).then((reply) => (responses[i] = reply)))
+    const mayRead = isPlain(options)
+    const replies = this.#holder.batch(() =>
+      keys.map((key) => (mayRead ? this.#readAtOnce(key, operation) : undefined)),
+    )
+    for (const [i, reply] of replies.entries()) {
+      results.push(reply?.found)
+      if (reply === undefined)
+        running.push(this.#run(keys[i] as string, operation, options).then((found) => (results[i] = found as Found)))
     }
-    if ((this.#local += keys.length) >= LOCAL_PER_TURN) {
+    if (this.#local >= LOCAL_PER_TURN) {
       this.#local = 0
       running.push(new Promise<void>((resolve) => this.#holder.context.host.defer(resolve)))
     }
     await Promise.all(running)
-    return responses
+    return results
   }
 
-  #readAtOnce(key: string, operation: Operation, options: CallOptions): Pieces | undefined {
-    const isPlain = options.signal === undefined && !REQUESTS.hasSubscribers
-    const mayRead = isPlain && !this.#precedes(key, operation) && !this.#holder.isCutOff
-    const response = mayRead ? this.#service.readAtOnce(key, operation) : undefined
-    if (response !== undefined) this.#holder.context.counters.requests++
-    return response
+  /** Runs a write other than `increment` and `count`, and resolves with whether its condition has held. */
+  write(key: string, operation: Operation, options: CallOptions): Promise<boolean> {
+    return this.#run(key, operation, options) as Promise<boolean>
   }
 
-  /** Runs an operation, and resolves with its response. A value in the operation must never change afterward. */
-  run(key: string, operation: Operation, options: CallOptions): Promise<Uint8Array> {
-    const { node, ownership, counters } = this.#holder.context
-    counters.requests++
-    if (REQUESTS.hasSubscribers)
-      return REQUESTS.trace({ node, ring: ownership.ring, key: '' }, ({ traceContext }) =>
-        this.#start(key, operation, options, traceContext),
-      )
-    return this.#start(key, operation, options)
+  /** Runs `increment` or `count`, and resolves with the encoded response. */
+  add(key: string, operation: Operation, options: CallOptions): Promise<string> {
+    return this.#run(key, operation, options) as Promise<string>
+  }
+
+  /** Sends the requests that wait for the end of the callback, or of a round. */
+  sendAll(): void {
+    const held = this.#rounds.end()
+    if (held.length > 0) this.#ready = held.concat(this.#ready)
+    this.#runBatches()
   }
 
   /** Returns the error for an operation that fails fast, if this node knows that it is cut off. */
@@ -230,7 +157,7 @@ export class MapClient {
 
   /** Waits for the operations that have been started so far, awaited or not. Resolves with whether they have ended. */
   async flush(limits: WaitOptions): Promise<boolean> {
-    const calls = Array.from(this.#requests, ({ groups, queue = [] }) => [...groups.flat(), ...queue]).flat()
+    const calls = this.#requests().flatMap(({ calls: own, queue = [] }) => [...own, ...queue])
     const haveEnded = (): boolean => {
       while (calls.at(-1)?.hasEnded === true) calls.pop()
       return calls.length === 0
@@ -238,49 +165,165 @@ export class MapClient {
     return (await this.#waiters.wait(haveEnded, limits).catch(() => false)) === true
   }
 
-  close(): void {
-    const error = new HearsayError('ERR_CLOSED', `${this.#service.subject} is closed`)
-    for (const { queue = [] } of this.#byKey.values()) for (const call of queue) this.#end(call, error)
-    for (const request of this.#requests) this.#fail(request, error)
+  /** Fails the requests that are on their way, because this node has no quorum, and so will get no answer. */
+  refuseAll(): void {
+    for (const request of this.#requests()) {
+      request.isRetry ||= request.sequence > 0 && request.attempts.length > 0
+      if (request.state === 'open') this.#fail(request, this.#definite(request, emptyRing(this.#holder.context)))
+    }
   }
 
-  #start(key: string, operation: Operation, options: CallOptions, trace?: TraceContext): Promise<Uint8Array> {
-    const call = new Call(key, operation, options, trace, this.#holder.context.host.now())
-    const { signal } = options
-    const current = options.isUnordered === true ? undefined : this.#precedes(key, operation)
+  close(): void {
+    const error = new HearsayError('ERR_CLOSED', `${this.#service.subject} is closed`)
+    this.#takeAnswers()
+    for (const { queue = [] } of this.#byKey.values()) for (const call of queue) this.#reject(call, error)
+    for (const request of this.#requests()) this.#fail(request, error)
+    this.#rounds.end()
+  }
+
+  #requests(): Request[] {
+    return [...this.#byKey.values(), ...this.#unordered]
+  }
+
+  #readAtOnce(key: string, operation: Operation): Reply | undefined {
+    const { hasQuorum, counters } = this.#holder.context
+    const reply = this.#precedes(key, operation) || !hasQuorum() ? undefined : this.#service.readAtOnce(key, operation)
+    if (reply === undefined) return undefined
+    counters.requests++
+    this.#local++
+    return reply
+  }
+
+  #run(key: string, operation: Operation, options: CallOptions): Promise<Response> {
+    const { node, ownership, counters } = this.#holder.context
+    counters.requests++
+    if (!REQUESTS.hasSubscribers) return this.#call(key, operation, options, undefined)
+    return REQUESTS.trace({ node, ring: ownership.ring, key: '' }, ({ traceContext }) =>
+      this.#call(key, operation, options, traceContext),
+    )
+  }
+
+  #call(key: string, operation: Operation, options: CallOptions, trace: TraceContext | undefined): Promise<Response> {
+    return new Promise((resolve, reject) => this.#start(new Call(key, operation, options, trace, resolve, reject)))
+  }
+
+  #start(call: Call): void {
+    const { key, operation, options } = call
+    const { signal, isUnordered = false } = options
+    const current = isUnordered ? undefined : this.#precedes(key, operation)
     const refusal = options.failsFast === true ? this.checkReachable() : undefined
-    if (refusal !== undefined || signal?.aborted === true) this.#end(call, refusal ?? aborted(signal))
-    else if (current === undefined)
-      this.#send(new Request([[call]], undefined), !isPeek(operation) && !options.isUnordered)
+    if (refusal !== undefined || signal?.aborted === true) return this.#reject(call, refusal ?? aborted(signal))
+    if (current === undefined) this.#open(new Request(call, !isPeek(operation) && !isUnordered))
     else if ((current.queue?.size ?? 0) >= MAX_QUEUED.perKey || this.#queued >= MAX_QUEUED.total)
-      this.#end(call, this.#error('ERR_BUSY', 'was refused, because too many operations are waiting: retry later'))
+      return this.#reject(
+        call,
+        this.#error('ERR_BUSY', 'was refused, because too many operations are waiting: retry later'),
+      )
     else {
       call.queue = (current.queue ??= new Set()).add(call)
       this.#queued++
     }
-    if (call.hasEnded) return call.promise
-    if (isAnnounced(operation)) this.#announce(call, current)
-    signal?.addEventListener('abort', (call.onAbort = () => this.#cancel(call, aborted(signal))))
-    this.#review(call, call.startedAt)
-    return call.promise
+    if (signal !== undefined) this.#listen(call, signal)
+    this.#started.push(call)
+    this.#scheduleBatch()
+  }
+
+  #listen(call: Call, signal: AbortSignal): void {
+    call.onAbort = () => this.#cancel(call, aborted(signal))
+    signal.addEventListener('abort', call.onAbort)
+  }
+
+  /** Adds a request to the next batch. */
+  #open(request: Request): void {
+    if (!isRead(request.first.operation)) {
+      const id = this.#freeIds.pop()
+      request.slot = id?.slot ?? this.#newSlot()
+      request.sequence = (id?.sequence ?? 0) + 1
+    }
+    if (request.isOrdered) this.#byKey.set(request.first.key, request)
+    else this.#unordered.add(request)
+    this.#ready.push(request)
+    this.#scheduleBatch()
+  }
+
+  #newSlot(): number {
+    return randomUint48(() => this.#holder.context.host.random())
+  }
+
+  #scheduleBatch(): void {
+    if (this.#isBatchDue) return
+    const { host } = this.#holder.context
+    this.#isBatchDue = true
+    if (this.#local < LOCAL_PER_TURN) return host.afterCallback(this.#runBatches)
+    this.#local = 0
+    host.defer(this.#runBatches)
+  }
+
+  readonly #runBatches = (): void => {
+    this.#isBatchDue = true
+    try {
+      // A batch adds to the next one if a request finishes, and others have waited for its key.
+      while (this.#started.length + this.#ready.length + this.#answered.length > 0) {
+        this.#takeAnswers()
+        if (this.#started.length + this.#ready.length > 0) this.#holder.batch(this.#runBatch)
+        if (this.#rounds.isFull) this.#ready = this.#rounds.end().concat(this.#ready)
+      }
+    } finally {
+      this.#isBatchDue = false
+    }
+  }
+
+  #takeAnswers(): void {
+    const answered = this.#answered
+    if (answered.length > 0) this.#answered = []
+    for (const { attempt, reply } of answered) this.#onReply(attempt, reply)
+  }
+
+  readonly #runBatch = (): void => {
+    const started = this.#started
+    const ready = this.#ready
+    const route = this.#route()
+    this.#started = []
+    this.#ready = []
+    for (const request of ready) {
+      if (request.state !== 'open' || (mayWaitForRound(request) && !this.#rounds.admit(request, route.now))) continue
+      request.sentAt = this.#holder.shards.now
+      this.#dispatch(request, route)
+    }
+    this.#rounds.onSent()
+    for (const call of started) {
+      if (call.hasEnded) continue
+      call.startedAt = route.now
+      if (isAnnounced(call.operation)) this.#announce(call)
+      this.#review(call, route.now)
+    }
+  }
+
+  #route(): Route {
+    const holder = this.#holder
+    const { host, ownership, hasQuorum, isRefusing } = holder.context
+    const isEmpty =
+      ownership.placement.candidates.length === 0 && ownership.isReady && hasQuorum() && !holder.expectsOwner
+    return { now: host.now(), isRefusing: isEmpty || isRefusing(), isOpen: ownership.hasJoined && !holder.isCutOff }
   }
 
   /**
-   * Tells the holders that a write is on its way, unless they have just been sent the write itself.
-   * @param ahead - The request behind which the call is queued. The next request takes over its slot.
+   * Tells the holders that a write is on its way, unless they have just been sent the write itself. A write that is
+   * queued behind a request will take over that request's slot.
    */
-  #announce({ key, request }: Call, ahead: Request | undefined): void {
+  #announce({ key, request }: Call): void {
     const { context, shards } = this.#holder
-    const sent = request ?? ahead
+    const sent = request ?? this.#byKey.get(key)
     if (sent === undefined || sent.sequence === 0) return
     const { shard, slot, sequence } = sent
     const batch = { slot, sequence: sequence + Number(request === undefined), operations: [], isRetry: false }
     const self = context.ownership.self.name
-    const isAtOwner = request?.attempts[0]?.member === self // it has already sent the change to the backups
-    for (const { name } of isAtOwner ? [] : (shards.view?.holdersOf(shard) ?? []))
+    const asked = request?.attempts[0]?.member
+    if (asked === self) return // as the owner, it has already sent the change to the backups
+    for (const { name } of shards.view?.holdersOf(shard) ?? [])
       if (name === self) this.#service.announce(key, batch, self)
-      else if (name !== request?.attempts[0]?.member)
-        this.#connections.notify(name, this.#service.name, key, writeBatch(new Rope(), batch).toPieces())
+      else if (name !== asked)
+        this.#connections.notify(name, this.#service.name, { key, trace: undefined, needsMerge: false, batch })
   }
 
   /**
@@ -288,7 +331,7 @@ export class MapClient {
    * renewals, because they do not change the value.
    */
   #precedes(key: string, operation: Operation): Request | undefined {
-    const current = this.#byKey.get(key)
+    const current = this.#byKey.size === 0 ? undefined : this.#byKey.get(key)
     if (current === undefined || !isPeek(operation) || !current.operations.every(isRenewal)) return current
     for (const call of current.queue ?? []) if (!isRenewal(call.operation)) return current
     return undefined
@@ -296,12 +339,12 @@ export class MapClient {
 
   /** Checks whether a waiting call must time out, run its fallback, or try another holder. Schedules the next check. */
   #review(call: Call, now: number): void {
-    const { operation, fallback, options } = call
-    const { timeoutMs = DEFAULT_TIMEOUT_MS } = options
+    const { operation, options } = call
+    const { timeoutMs = DEFAULT_TIMEOUT_MS, fallback } = options
     const ageMs = now - call.startedAt
     let waitMs = timeoutMs - ageMs
     if (waitMs <= 0) return this.#cancel(call, this.#timeout(call, timeoutMs))
-    if (fallback !== undefined) {
+    if (fallback !== undefined && !call.hasFallenBack) {
       const silentMs = this.silentMs(call.request?.shard ?? shardOf(call.key))
       // A process that has just started waits longer before it runs the fallback, which counts requests locally. The
       // reason is that the process knows no counts yet, so it would start every rate-limited client at zero.
@@ -309,96 +352,78 @@ export class MapClient {
       const leftMs = Math.min(fallback.afterMs - silentMs, movingMs)
       if (leftMs > 0) waitMs = Math.min(waitMs, leftMs)
       else {
-        call.fallback = undefined
+        call.hasFallenBack = true
         fallback.run()
       }
     } else if (isRead(operation)) waitMs = Math.min(waitMs, this.#hurry(call))
-    if (call.hasEnded) return
-    call.timer = this.#connections.setTimer(waitMs, () => this.#review(call, this.#holder.context.host.now()), now)
+    if (!call.hasEnded) call.timer = this.#timers.set(now, waitMs, this.#onReviewDue, call)
   }
+
+  readonly #onReviewDue = (call: Call): void => this.#review(call, this.#holder.context.host.now())
 
   /** Sends a read to another holder if the holders asked so far are slow. Returns the delay until the next check. */
   #hurry({ request }: Call): number {
     if (request === undefined) return SLOW_MS
-    const leftMs = (): number =>
-      request.attempts.reduce((max, { member }) => Math.max(max, SLOW_MS - this.#connections.silentMs(member)), 0)
-    if (!request.hasEnded && request.timer === undefined && leftMs() === 0) this.#dispatch(request)
-    return leftMs() || SLOW_MS
+    const leftMs = this.#untilSlow(request)
+    if (leftMs > 0 || request.state !== 'open' || request.timer !== undefined) return leftMs || SLOW_MS
+    this.#dispatchAgain(request)
+    return this.#untilSlow(request) || SLOW_MS
   }
 
-  #send(request: Request, isOrdered: boolean): void {
-    if (!isRead(request.first.operation)) {
-      const id = this.#freeIds.pop()
-      request.slot = id?.slot ?? randomUint48(() => this.#holder.context.host.random())
-      request.sequence = (id?.sequence ?? 0) + 1
-      request.sentAt = this.#holder.context.host.elapsed()
-    }
-    if (isOrdered) this.#byKey.set(request.key, request)
-    this.#requests.add(request)
-    this.#dispatch(request)
+  /** Returns the time until all members that a request waits for are slow. */
+  #untilSlow({ attempts }: Request): number {
+    let leftMs = 0
+    for (const { member } of attempts) leftMs = Math.max(leftMs, SLOW_MS - this.#connections.silentMs(member))
+    return leftMs
   }
 
-  /** Fails the requests that are on their way, because this node has no quorum, and so will get no answer. */
-  refuseAll(): void {
-    for (const request of [...this.#requests]) {
-      request.isRetry ||= request.sequence > 0 && request.attempts.length > 0
-      if (!request.hasEnded) this.#fail(request, this.#definite(request, emptyRing(this.#holder.context)))
-    }
+  #dispatchAgain(request: Request): void {
+    const holder = this.#holder
+    // A timeout does not count the time for which this process was paused, but the holders forget results meanwhile.
+    if (request.isRetry && holder.context.host.elapsed() - request.sentAt > MAX_TIMEOUT_MS)
+      this.#fail(request, this.#definite(request, new Error('this process was paused for too long')))
+    else holder.batch(() => this.#dispatch(request, this.#route()))
   }
 
   /** Starts the next attempt, or waits if no member is left to ask. */
-  #dispatch(request: Request): void {
-    const { context, isCutOff } = this.#holder
-    const { host, ownership, hasQuorum } = context
-    // A timeout does not count the time for which this process was paused, but the holders forget results meanwhile.
-    if (request.isRetry && host.elapsed() - request.sentAt > MAX_TIMEOUT_MS)
-      return this.#fail(request, this.#definite(request, new Error('this process was paused for too long')))
-    const failsFast = request.groups.every((group) => group.every(({ options }) => options.failsFast))
-    const isEmpty =
-      ownership.placement.candidates.length === 0 && ownership.isReady && hasQuorum() && !this.#holder.expectsOwner
-    const refusal = isEmpty || context.isRefusing() ? emptyRing(context) : failsFast ? this.checkReachable() : undefined
+  #dispatch(request: Request, route: Route): void {
+    const { context, shards } = this.#holder
+    const mayFailFast = !route.isOpen && request.calls.every(({ options }) => options.failsFast)
+    const refusal = route.isRefusing ? emptyRing(context) : mayFailFast ? this.checkReachable() : undefined
     if (refusal !== undefined) return this.#fail(request, this.#definite(request, refusal))
-    const member = ownership.hasJoined && !isCutOff ? this.#choose(request) : undefined
-    if (member === undefined)
-      return void (request.attempts.every(({ member: one }) => this.#isSlow(one)) && this.#backOff(request))
-    const attempt = { member, ticket: 0, onReply: (reply: Reply) => this.#onReply(request, attempt, reply) }
-    const { key, first, operations } = request
+    const member = route.isOpen ? this.#choose(request) : undefined
+    if (member === undefined) return void (this.#untilSlow(request) === 0 && this.#backOff(request, route.now))
+    const attempt = new RequestAttempt(request, member, this.#onReply)
     request.attempts = request.attempts.length === 0 ? [attempt] : [...request.attempts, attempt]
-    if (member === ownership.self.name) return this.#serveLocally(request, attempt)
-    const trace = packTraceContext(first.trace) ?? ''
-    const needsMerge = this.#holder.shards.hasRunWithout(member)
-    const message = {
-      map: this.#service.name,
+    if (member === context.ownership.self.name) return this.#serveLocally(attempt)
+    const { key, trace } = request.first
+    const sent = {
       key,
-      trace,
-      needsMerge,
-      batch: writeBatch(new Rope(), request).toPieces(),
+      trace: trace && packTraceContext(trace),
+      needsMerge: shards.hasRunWithout(member),
+      batch: request,
     }
-    attempt.ticket = this.#connections.send(
-      member,
-      message,
-      request.sequence === 0 || operations.every(isLazy),
-      attempt,
-    )
-    if (attempt.ticket === 0) attempt.onReply(RETRY)
+    const isPrompt = request.sequence === 0 || request.operations.every(isLazy)
+    attempt.ticket = this.#connections.send(member, this.#service.name, sent, isPrompt, attempt)
+    if (attempt.ticket === 0) this.#onReply(attempt, RETRY)
   }
 
   /**
    * Chooses the member to send a request to. A write goes to the key's owner. A read prefers this node, and then the
    * members with a copy that are not slow.
    */
-  #choose({ key, shard, sequence, first, attempts, refusals }: Request): string | undefined {
+  #choose({ shard, sequence, first, attempts, refusals }: Request): string | undefined {
     const { context, shards } = this.#holder
     const owner = context.ownership.placement.owner(shard)?.name
     if (sequence > 0) return attempts.length + refusals.length === 0 ? owner : undefined
     const self = context.ownership.self.name
     const holders = shards.view?.holdersOf(shard) ?? []
-    const ownRank = this.#service.needsOwner(shard, key, first.operation) ? 2 : 3
+    const ownRank = this.#service.needsOwner(shard, first.key, first.operation) ? 2 : 3
     let best: string | undefined
     let bestRank = 0
     for (let i = -1; i < holders.length; i++) {
       const name = i < 0 ? owner : holders[i]?.name
-      if (name === undefined || refusals.includes(name) || attempts.some(({ member }) => member === name)) continue
+      if (name === undefined || name === best || refusals.includes(name) || isAsked(attempts, name)) continue
       const rank = name === self ? ownRank : this.#isSlow(name) ? 1 : 2
       if (rank <= bestRank) continue
       best = name
@@ -411,65 +436,83 @@ export class MapClient {
     return this.#connections.silentMs(member) >= SLOW_MS
   }
 
-  #serveLocally(request: Request, attempt: Attempt): void {
-    const { host, node } = this.#holder.context
-    const serve = (): void => {
-      if (request.hasEnded) return
-      // An asynchronous reply is deferred, because it comes from inside the replication protocol, which is not
-      // reentrant.
-      const later = (reply: Reply): void => host.afterCallback(() => attempt.onReply(reply))
-      const reply = this.#service.serve(request.key, request, node.name, request.first.trace, later)
-      if (reply !== undefined) attempt.onReply(reply)
+  #serveLocally(attempt: RequestAttempt): void {
+    const { request, member } = attempt
+    const { key, trace } = request.first
+    // A later reply waits for the next batch, because it comes from inside the replication protocol, which is not reentrant.
+    const later = (reply: Reply): void => {
+      this.#answered.push({ attempt, reply })
+      this.#scheduleBatch()
     }
-    if (++this.#local < LOCAL_PER_TURN) return serve()
-    this.#local = 0
-    host.defer(serve)
+    this.#local++
+    const storedKey = request.sequence === 0 ? key : copyString(key)
+    const reply = this.#service.serveKey(storedKey, request, member, trace, later)
+    if (reply !== undefined) this.#onReply(attempt, reply)
   }
 
-  #onReply(request: Request, attempt: Request['attempts'][number], reply: Reply): void {
-    if (request.hasEnded) return
+  readonly #onReply = (attempt: RequestAttempt, reply: Reply): void => {
+    const { request } = attempt
     const { attempts } = request
-    request.attempts =
-      attempts.length === 1 && attempts[0] === attempt ? NONE : attempts.filter((one) => one !== attempt)
-    if (reply.status === STATUSES.superseded && request.sequence > 0) {
-      request.slot = randomUint48(() => this.#holder.context.host.random()) // a faulty member has used the old one
-      request.sequence = 1
-      if (request.isRetry) return this.#fail(request, this.#definite(request, new Error('its result is unknown')))
+    if (request.state !== 'open') return
+    request.attempts = attempts.length === 1 && attempts[0] === attempt ? NONE : without(attempts, attempt)
+    if (!isFinal(reply)) return this.#onDeclined(attempt, reply)
+    if (request.sequence === 0 && reply.status !== STATUSES.failed) {
+      for (const call of request.calls) this.#resolve(call, reply.found)
+      return this.#finish(request)
     }
-    if (reply.status !== STATUSES.served && reply.status !== STATUSES.failed) {
-      request.isRetry ||= reply.status === STATUSES.interrupted && request.sequence > 0
-      request.refusals = [...request.refusals, attempt.member]
-      return void (request.timer === undefined && this.#dispatch(request))
-    }
-    let outcomes: (Uint8Array | Error)[]
+    let outcomes: (string | Error)[]
     try {
-      outcomes = readOutcomes(reply, request)
+      outcomes = decodeOutcomes(reply, request.operations.length)
+      if (reply.status === STATUSES.failed) return this.#fail(request, this.#definite(request, outcomes[0] as Error))
+      for (const call of request.calls) this.#settle(call, outcomes[call.position])
     } catch (cause) {
       return this.#fail(request, this.#error('ERR_MEMBER_LOST', `got a malformed reply from ${attempt.member}`, cause))
     }
-    if (reply.status === STATUSES.failed) return this.#fail(request, this.#definite(request, outcomes[0] as Error))
-    for (let i = 0; i < outcomes.length; i++)
-      for (const call of request.groups[i] ?? []) this.#end(call, outcomes[i] as Uint8Array | Error)
-    const isHot = request.sequence > 0 && (request.groups.length > 1 || (request.queue?.size ?? 0) > 1)
-    if (!isHot) return this.#finish(request)
+    const isHot = request.operations.length > 1 || (request.queue?.size ?? 0) > 1
+    const wasImmediate = attempt.ticket === 0 && this.#holder.shards.isInBatch
+    if (!isHot || wasImmediate) return this.#finish(request)
     // The callers are likely to write again at once. Otherwise the first of them would get a round trip of its own.
-    request.hasEnded = true
+    request.state = 'answered'
+    this.#finishLater(request)
+  }
+
+  #finishLater(request: Request): void {
     this.#holder.context.host.defer(() => this.#finish(request))
   }
 
-  #backOff(request: Request): void {
-    request.timer = this.#connections.setTimer(request.backoffMs, () => this.#retry(request))
+  #onDeclined({ request, member }: RequestAttempt, { status }: Reply): void {
+    if (status === STATUSES.superseded && request.sequence > 0) {
+      request.slot = this.#newSlot() // a faulty member has used the old one
+      request.sequence = 1
+      if (request.isRetry) return this.#fail(request, this.#definite(request, new Error('its result is unknown')))
+    }
+    request.isRetry ||= status === STATUSES.interrupted && request.sequence > 0
+    request.refusals = [...request.refusals, member]
+    if (request.timer === undefined) this.#dispatchAgain(request)
+  }
+
+  /** Ends a call with its outcome. Without one, the call has not run. @throws {DecodeError} */
+  #settle(call: Call, outcome: string | Error | undefined): void {
+    const { operation } = call
+    if (typeof outcome === 'object') this.#reject(call, outcome)
+    else if (outcome === undefined) return
+    else if (isRead(operation)) this.#resolve(call, decodeFound(outcome))
+    else this.#resolve(call, operation.type >= OPERATIONS.increment ? outcome : outcome === YES)
+  }
+
+  #backOff(request: Request, now: number): void {
+    request.timer = this.#timers.set(now, request.backoffMs, this.#retry, request)
     request.backoffMs = Math.min(2 * request.backoffMs, BACKOFF_MS.max)
     this.#backingOff.add(request)
     if (!this.#isWatching) void this.#watchRing()
   }
 
-  #retry(request: Request): void {
-    this.#connections.clearTimer(request.timer)
+  readonly #retry = (request: Request): void => {
+    this.#timers.clear(request.timer)
     this.#backingOff.delete(request)
     request.timer = undefined
     request.refusals = NONE
-    this.#dispatch(request)
+    this.#dispatchAgain(request)
   }
 
   /** Retries the waiting requests as soon as the ring changes, because their keys may be available now. */
@@ -490,7 +533,7 @@ export class MapClient {
       if (state().every((part, i) => part === before[i])) continue
       for (const request of [...this.#backingOff]) {
         request.backoffMs = BACKOFF_MS.min
-        if (!request.hasEnded) this.#retry(request)
+        if (request.state === 'open') this.#retry(request)
       }
     }
     this.#isWatching = false
@@ -498,48 +541,55 @@ export class MapClient {
 
   #cancel(call: Call, error: HearsayError): void {
     const { request, operation } = call
-    this.#end(call, error)
+    this.#reject(call, error)
     // `ERR_EMPTY_RING` promises the caller that its write will never run. The whole request that contains the write is
     // therefore dropped, and the request's other calls are sent in a new request.
     const isWithdrawn = error.code === 'ERR_EMPTY_RING' && !isRead(operation)
-    if (request !== undefined && (request.calls === 0 || isWithdrawn)) this.#finish(request)
+    if (request !== undefined && (request.openCalls === 0 || isWithdrawn)) this.#finish(request)
     else this.#waiters.notify()
   }
 
   #fail(request: Request, error: Error): void {
-    for (const group of request.groups) for (const call of group) this.#end(call, error)
+    for (const call of request.calls) this.#reject(call, error)
     this.#finish(request)
   }
 
-  #end(call: Call, outcome: Uint8Array | Error): void {
-    if (call.hasEnded) return
-    call.hasEnded = true
-    this.#dequeue(call)
-    this.#connections.clearTimer(call.timer)
-    if (call.request !== undefined) call.request.calls--
-    if (call.onAbort !== undefined) call.options.signal?.removeEventListener('abort', call.onAbort)
-    if (!(outcome instanceof Error)) return call.resolve(outcome)
+  #resolve(call: Call, response: Response): void {
+    if (this.#end(call)) call.resolve(response)
+  }
+
+  #reject(call: Call, error: Error): void {
+    if (!this.#end(call)) return
     this.#holder.context.counters.failed++
-    call.reject(outcome)
+    call.reject(error)
   }
 
-  #dequeue(call: Call): void {
+  /** Returns false if the call had already ended. */
+  #end(call: Call): boolean {
+    if (call.hasEnded) return false
+    call.hasEnded = true
     if (call.queue?.delete(call) === true) this.#queued--
+    this.#timers.clear(call.timer)
+    if (call.request !== undefined) call.request.openCalls--
+    if (call.onAbort !== undefined) call.options.signal?.removeEventListener('abort', call.onAbort)
+    return true
   }
 
-  /** Forgets a request, and sends the next one of its key. */
+  /** Forgets a request, and opens the next one of its key. */
   #finish(request: Request): void {
-    const { key, slot, sequence, queue, groups } = request
-    request.hasEnded = true
-    if (!this.#requests.delete(request)) return
+    const { slot, sequence, queue } = request
+    if (request.state === 'finished') return
+    request.state = 'finished'
     if (request.timer !== undefined) this.#backingOff.delete(request)
-    this.#connections.clearTimer(request.timer)
+    this.#timers.clear(request.timer)
     for (const { member, ticket } of request.attempts) this.#connections.cancel(member, ticket)
     if (sequence > 0) this.#freeIds.push({ slot, sequence })
-    if (request.calls > 0) for (const group of groups) for (const call of group) call.request = undefined
+    if (request.openCalls > 0) for (const call of request.calls) call.request = undefined
+    this.#rounds.onFinished(request)
     const max = this.#holder.context.ownership.hasJoined ? MAX_BATCH : 1 // or each timeout would rebuild a whole batch
-    if (queue !== undefined && queue.size > 0) this.#send(new Request(nextBatch(queue, max), queue), true)
-    else if (this.#byKey.get(key) === request) this.#byKey.delete(key)
+    if (queue !== undefined && queue.size > 0) this.#open(Request.next(queue, max))
+    else if (request.isOrdered) this.#byKey.delete(request.first.key)
+    else this.#unordered.delete(request)
     if (this.#waiters.size > 0) this.#waiters.notify()
   }
 
@@ -580,23 +630,26 @@ export class MapClient {
   }
 }
 
+/** Returns whether a read may be answered without a call. */
+function isPlain({ signal }: CallOptions): boolean {
+  return signal === undefined && !REQUESTS.hasSubscribers
+}
+
 /**
- * Chooses the calls for the next request from the front of a queue. Consecutive reads of one type share one operation.
- * A request that starts with a read has no other operation.
+ * Returns whether a request may wait for the next round. A lazy write needs no other member than the owner, and the
+ * next request of a browser may be waiting for an announced one.
  */
-function nextBatch(queue: ReadonlySet<Call>, max: number): Call[][] {
-  const groups: [Call, ...Call[]][] = []
-  let bytes = 0
-  for (const call of queue) {
-    const { operation } = call
-    const last = groups.at(-1)
-    const followsRead = last !== undefined && isRead(last[0].operation)
-    if (followsRead && operation.type === last[0].operation.type) last.push(call)
-    else if ((followsRead && groups.length === 1) || groups.length === max || bytes > MAX_COPIED_BYTES) break
-    else groups.push([call])
-    if (typeof operation.argument === 'object') bytes += operation.argument.length
-  }
-  return groups
+function mayWaitForRound({ sequence, operations }: Request): boolean {
+  return sequence > 0 && !operations.some(isLazy) && !operations.some(isAnnounced)
+}
+
+function isAsked(attempts: readonly RequestAttempt[], member: string): boolean {
+  for (const attempt of attempts) if (attempt.member === member) return true
+  return false
+}
+
+function without(attempts: readonly RequestAttempt[], attempt: RequestAttempt): RequestAttempt[] {
+  return attempts.filter((other) => other !== attempt)
 }
 
 function isRenewal({ type }: Operation): boolean {

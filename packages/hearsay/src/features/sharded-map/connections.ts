@@ -1,17 +1,12 @@
-import type { PeerId, TimerId } from '../../core/env.ts'
+import { DecodeError } from 'hearsay-common'
+import type { PeerId } from '../../core/env.ts'
 import type { MountedProtocol, PluginContext } from '../../node/plugin.ts'
-import {
-  type KeyRequest,
-  MAP_PROTOCOL,
-  MAP_TAGS,
-  type MapEvent,
-  MapLayer,
-  type MapMessage,
-  MAX_ITEMS,
-  type Reply,
-} from './protocol/requests.ts'
-import { lengthOf, type Pieces } from './protocol/rope.ts'
-import { INTERRUPTED, RETRY } from './wire.ts'
+import { appendReply, appendRequest, type Items, type KeyRequest, MAX_ITEMS, readItems } from './items.ts'
+import { MAP_PROTOCOL, MAP_TAGS, type MapEvent, MapLayer, type MapMessage } from './protocol/requests.ts'
+import { capacityAfter, join, Rope } from './protocol/rope.ts'
+import { INTERRUPTED, RETRY, type Reply } from './reply.ts'
+import { Timers } from './timers.ts'
+import { valueBytesOf } from './wire.ts'
 
 /** The approximate memory of a request or a reply, apart from its payload. */
 const ITEM_BYTES = 256
@@ -25,8 +20,13 @@ const BURST_BYTES = 256 * 1024
  */
 const MAX_QUEUED_BYTES = { send: 32 * 2 ** 20, serve: 64 * 2 ** 20, answer: 128 * 2 ** 20 } as const
 
-/** Serves a request. Returns the reply if it is ready at once, and otherwise passes it to `later`. */
-export type Serve = (request: KeyRequest, from: string, later: (reply: Reply) => void) => Reply | undefined
+/** Serves the requests of one map. */
+export interface Server {
+  /** Runs `action`, in which any number of requests can be served. */
+  batch(action: () => void): void
+  /** Returns the reply if it is ready at once, and otherwise passes it to `later`. An announcement has none. */
+  serve(request: KeyRequest, from: string, later: (reply: Reply) => void): Reply | undefined
+}
 
 /** A request that waits for a member's reply. */
 export interface Attempt {
@@ -37,24 +37,14 @@ export interface Attempt {
 /** Identifies an {@link Attempt}, so that it can be canceled. */
 export type Ticket = number
 
-/** A timer has no `action` once it has fired or has been cleared. */
-export interface Timer {
-  action: (() => void) | undefined
-  readonly group: TimerGroup
-}
+/** The server of a map that is not open. */
+const CLOSED: Server = { batch: (action) => action(), serve: () => RETRY }
 
-/** The timers that are due in the same millisecond, and so share one timer of the node. */
-interface TimerGroup {
-  readonly key: number
-  readonly id: TimerId
-  readonly dueAt: number
-  readonly timers: Timer[]
-  waiting: number
-}
-
-interface Outgoing extends MapMessage {
-  readonly requests: MapMessage['requests'][number][]
-  readonly replies: MapMessage['replies'][number][]
+/** A message that has not been sent yet. */
+interface Outgoing {
+  readonly map: string
+  readonly items: Rope
+  /** The approximate memory of its items. */
   bytes: number
 }
 
@@ -64,8 +54,12 @@ class Connection {
   readonly name: string
   readonly attempts = new Map<number, Attempt>()
   outbox: Outgoing[] = []
+  /** The sum of the `bytes` in the outbox. */
   queuedBytes = 0
+  /** The `bytes` that have been sent since the transport last had room. */
   burstBytes = 0
+  /** The encoded size of the last message. */
+  lastLength = 0
   /**
    * `promptId` is the id of the last prompt request: one that the member can answer without waiting for other members.
    * `answeredId` is the highest id that the member has answered.
@@ -74,6 +68,7 @@ class Connection {
   answeredId = 0
   /** Since when the member has sent nothing although it owes an immediate reply (see `promptId`), or Infinity. */
   silentSince = Number.POSITIVE_INFINITY
+  isGone = false
 
   constructor(peer: PeerId, name: string) {
     this.peer = peer
@@ -83,38 +78,30 @@ class Connection {
 
 /**
  * Carries the requests of all maps of a node. The requests and replies that one event-loop callback produces for a
- * member are sent together.
+ * member are encoded into one message per map.
  */
 export class Connections {
+  readonly timers: Timers
   readonly #context: PluginContext
   readonly #mounted: MountedProtocol<MapLayer, MapEvent>
-  readonly #serve: Serve
+  readonly #serverOf: (map: string) => Server | undefined
   readonly #byName = new Map<string, Connection>()
   readonly #byPeer = new Map<PeerId, Connection>()
-  readonly #timers = new Map<number, TimerGroup>()
   #due: Connection[] = []
   #isFlushDue = false
   #lastId = 0
-  #lastTimer = 0
 
-  constructor(context: PluginContext, serve: Serve) {
+  constructor(context: PluginContext, serverOf: (map: string) => Server | undefined) {
     const mounted = context.mount(MAP_PROTOCOL, (env) => new MapLayer(env))
+    this.timers = new Timers(mounted.layer)
     this.#context = context
     this.#mounted = mounted
-    this.#serve = serve
+    this.#serverOf = serverOf
     mounted.on('received', ({ from, message }) => this.#onMessage(from, message))
     mounted.on('unsent', ({ to }) => this.#onLost(to, false))
     mounted.on('connection-lost', ({ peer }) => this.#onLost(peer, false))
     mounted.on('member-gone', ({ member }) => this.#onLost(member.peer, true))
-    mounted.on('timeout', ({ key }) => {
-      const group = this.#timers.get(key)
-      this.#timers.delete(key)
-      for (const timer of group?.timers ?? []) {
-        const { action } = timer
-        timer.action = undefined
-        action?.()
-      }
-    })
+    mounted.on('timeout', ({ key }) => this.timers.onTimeout(key))
     context.hook('closing', this.#flush)
   }
 
@@ -122,30 +109,20 @@ export class Connections {
    * Sends a request. Returns 0 if the member is gone, or too much is waiting for it.
    * @param isPrompt - Whether the member can answer by itself, so that a delay shows that it is slow.
    */
-  send(
-    member: string,
-    { map, key, trace, needsMerge, batch }: Omit<KeyRequest, 'id'>,
-    isPrompt: boolean,
-    attempt: Attempt,
-  ): Ticket {
-    const connection = this.#byName.get(member) ?? this.#open(this.#mounted.peers.peerOf(member))
-    if (connection === undefined || connection.queuedBytes > MAX_QUEUED_BYTES.send) return 0
+  send(member: string, map: string, request: KeyRequest, isPrompt: boolean, attempt: Attempt): Ticket {
     const id = ++this.#lastId
+    const connection = this.#append(member, map, id, request)
+    if (connection === undefined) return 0
     connection.attempts.set(id, attempt)
-    this.#messageFor(connection, key.length + lengthOf(batch)).requests.push({ id, map, key, trace, needsMerge, batch })
-    if (isPrompt) {
-      connection.promptId = id
-      connection.silentSince = Math.min(connection.silentSince, this.#context.host.now())
-    }
+    if (!isPrompt) return id
+    connection.promptId = id
+    if (connection.silentSince === Number.POSITIVE_INFINITY) connection.silentSince = this.#context.host.now()
     return id
   }
 
   /** Sends a request that gets no reply. */
-  notify(member: string, map: string, key: string, batch: Pieces): void {
-    const connection = this.#byName.get(member) ?? this.#open(this.#mounted.peers.peerOf(member))
-    if (connection === undefined || connection.queuedBytes > MAX_QUEUED_BYTES.send) return
-    const request = { id: 0, map, key, trace: '', needsMerge: false, batch }
-    this.#messageFor(connection, key.length + lengthOf(batch)).requests.push(request)
+  notify(member: string, map: string, request: KeyRequest): void {
+    this.#append(member, map, 0, request)
   }
 
   /** Ignores the reply to a request. The request may still run. */
@@ -159,30 +136,11 @@ export class Connections {
     return since === Number.POSITIVE_INFINITY ? 0 : this.#context.host.now() - since
   }
 
-  /**
-   * Like `host.schedule()`, but cheaper. After a pause of the process, the timer fires only once the messages that
-   * arrived during the pause have been read.
-   */
-  setTimer(delayMs: number, action: () => void, now: number = this.#context.host.now()): Timer {
-    const wholeMs = Math.max(0, Math.ceil(delayMs))
-    const dueAt = now + wholeMs
-    let group = this.#timers.get(this.#lastTimer)
-    if (group === undefined || Math.abs(group.dueAt - dueAt) >= 1) {
-      const key = (this.#lastTimer = (this.#lastTimer % 0x3fff_ffff) + 1)
-      group = { key, id: this.#mounted.layer.setTimer(wholeMs, key), dueAt, timers: [], waiting: 0 }
-      this.#timers.set(key, group)
-    }
-    const timer = { action, group }
-    group.timers.push(timer)
-    group.waiting++
-    return timer
-  }
-
-  clearTimer(timer: Timer | undefined): void {
-    if (timer?.action === undefined) return
-    const { group } = timer
-    timer.action = undefined
-    if (--group.waiting === 0 && this.#timers.delete(group.key)) this.#mounted.layer.clearTimer(group.id)
+  #append(member: string, map: string, id: number, request: KeyRequest): Connection | undefined {
+    const connection = this.#byName.get(member) ?? this.#open(this.#mounted.peers.peerOf(member))
+    if (connection === undefined || connection.queuedBytes > MAX_QUEUED_BYTES.send) return undefined
+    appendRequest(this.#itemsFor(connection, map, request.key.length + valueBytesOf(request.batch)), id, request)
+    return connection
   }
 
   /**
@@ -198,34 +156,50 @@ export class Connections {
     return connection
   }
 
-  #onMessage(from: PeerId, { requests, replies }: MapMessage): void {
+  #onMessage(from: PeerId, { map, items }: MapMessage): void {
     const connection = this.#byPeer.get(from) ?? this.#open(from)
+    const { requests = [], replies = [] } = (connection && this.#decode(join(items))) ?? {}
     if (connection === undefined) return
     for (const { id } of replies) connection.answeredId = Math.max(connection.answeredId, id)
     connection.silentSince =
       connection.answeredId < connection.promptId ? this.#context.host.now() : Number.POSITIVE_INFINITY
-    this.#isFlushDue = true
-    try {
-      for (const request of requests) this.#onRequest(connection, request)
-      for (const reply of replies) {
-        const attempt = connection.attempts.get(reply.id)
-        connection.attempts.delete(reply.id)
-        attempt?.onReply(reply)
-      }
-    } finally {
-      this.#flush()
+    if (requests.length > 0) this.#serveAll(connection, map, requests)
+    for (const { id, reply } of replies) {
+      const attempt = connection.attempts.get(id)
+      connection.attempts.delete(id)
+      attempt?.onReply(reply)
     }
   }
 
-  #onRequest(connection: Connection, request: KeyRequest): void {
-    if (connection.queuedBytes > MAX_QUEUED_BYTES.answer) return this.#context.countDrop('ERR_OVERLOADED')
-    const answer = ({ status, body }: Reply): void => {
-      if (this.#byPeer.get(connection.peer) === connection)
-        this.#messageFor(connection, lengthOf(body)).replies.push({ id: request.id, status, body })
+  #decode(bytes: Uint8Array): Items | undefined {
+    try {
+      return readItems(bytes)
+    } catch (error) {
+      if (!(error instanceof DecodeError)) throw error
+      this.#context.countDrop('ERR_OUT_OF_RANGE')
+      return undefined
     }
-    const reply =
-      connection.queuedBytes > MAX_QUEUED_BYTES.serve ? RETRY : this.#serve(request, connection.name, answer)
-    if (reply !== undefined) answer(reply)
+  }
+
+  #serveAll(connection: Connection, map: string, requests: Items['requests']): void {
+    const server = this.#serverOf(map) ?? CLOSED
+    server.batch(() => {
+      for (const request of requests) {
+        const { id } = request
+        const answer = (reply: Reply): void => this.#answer(connection, map, id, reply)
+        if (connection.queuedBytes > MAX_QUEUED_BYTES.answer) this.#context.countDrop('ERR_OVERLOADED')
+        else if (connection.queuedBytes > MAX_QUEUED_BYTES.serve) answer(RETRY)
+        else {
+          const reply = server.serve(request, connection.name, answer)
+          if (reply !== undefined) answer(reply)
+        }
+      }
+    })
+  }
+
+  #answer(connection: Connection, map: string, id: number, reply: Reply): void {
+    const payloadBytes = reply.outcomes.length + (reply.found?.value.length ?? 0)
+    if (!connection.isGone) appendReply(this.#itemsFor(connection, map, payloadBytes), id, reply)
   }
 
   #onLost(peer: PeerId, isGone: boolean): void {
@@ -235,6 +209,7 @@ export class Connections {
     connection.attempts.clear()
     connection.promptId = 0
     if (isGone) {
+      connection.isGone = true
       connection.outbox = []
       this.#byPeer.delete(peer)
       if (this.#byName.get(connection.name) === connection) this.#byName.delete(connection.name)
@@ -243,39 +218,41 @@ export class Connections {
   }
 
   /**
-   * Returns the outgoing message to which the next request or reply is added. Starts a new message if the last is full.
-   * A large value starts one too, so that its receiver can keep it without a copy.
+   * Returns the message to which the next item of a map is appended. Starts a new one if the map's last is full. A large
+   * value starts one too, so that its receiver can keep it without a copy.
    */
-  #messageFor(connection: Connection, payloadBytes: number): Outgoing {
+  #itemsFor(connection: Connection, map: string, payloadBytes: number): Rope {
     const { outbox } = connection
-    let message = outbox[outbox.length - 1]
-    if (message === undefined) this.#due.push(connection)
+    if (outbox.length === 0) this.#due.push(connection)
+    let message = lastOf(outbox, map)
     if (message === undefined || message.bytes >= MESSAGE_BYTES || payloadBytes >= MESSAGE_BYTES / 2)
-      outbox.push((message = { tag: MAP_TAGS.exchange, requests: [], replies: [], bytes: 0 }))
+      outbox.push((message = { map, items: new Rope(capacityAfter(connection.lastLength)), bytes: 0 }))
     message.bytes += ITEM_BYTES + payloadBytes
     connection.queuedBytes += ITEM_BYTES + payloadBytes
     if (!this.#isFlushDue) this.#context.host.afterCallback(this.#flush)
     this.#isFlushDue = true
-    return message
+    return message.items
   }
 
   readonly #flush = (): void => {
-    const due = this.#due
     this.#isFlushDue = false
-    if (due.length === 0) return
+    if (this.#due.length > 0) this.#context.run(this.#transmitAll)
+  }
+
+  readonly #transmitAll = (): void => {
+    const due = this.#due
     this.#due = []
-    this.#context.run(() => {
-      for (const connection of due) this.#transmit(connection)
-    })
+    for (const connection of due) this.#transmit(connection)
   }
 
   #transmit(connection: Connection): void {
     const { peer, outbox } = connection
     while (outbox.length > 0 && connection.burstBytes < BURST_BYTES) {
-      const message = outbox.shift() as Outgoing
-      connection.queuedBytes -= message.bytes
-      connection.burstBytes += message.bytes
-      this.#mounted.layer.send(peer, message)
+      const { map, items, bytes } = outbox.shift() as Outgoing
+      connection.queuedBytes -= bytes
+      connection.burstBytes += bytes
+      connection.lastLength = items.ownLength
+      this.#mounted.layer.send(peer, { tag: MAP_TAGS.exchange, map, items: items.toPieces() })
     }
     if (outbox.length > 0) void this.#resume(connection)
   }
@@ -285,4 +262,9 @@ export class Connections {
     connection.burstBytes = 0
     if (!this.#context.node.isClosed) this.#context.run(() => this.#transmit(connection))
   }
+}
+
+function lastOf(outbox: readonly Outgoing[], map: string): Outgoing | undefined {
+  for (let i = outbox.length - 1; i >= 0; i--) if (outbox[i]?.map === map) return outbox[i]
+  return undefined
 }

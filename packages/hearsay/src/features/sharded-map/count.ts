@@ -1,6 +1,6 @@
-import { ByteReader, type ByteWriter } from 'hearsay-common'
-import { writerFor } from '../ring/index.ts'
+import type { ByteReader, ByteWriter } from 'hearsay-common'
 import { MAX_USES } from './protocol/entry.ts'
+import { briefWriter, readerOf } from './protocol/packed.ts'
 import { COUNTS, MAX_TTL_MS, type Operation, readTtl, roundTtl, writeTtl } from './wire.ts'
 
 /** A process's local table may hold one count for every this many bytes of `maxBytes`. */
@@ -71,16 +71,20 @@ export function sumOf({ value, expiresAt, isBlocked }: Count, now: number): Sum 
 export function encodeSum(
   { value, expiresAt, isBlocked }: Count,
   now: number,
-  writer: ByteWriter = writerFor(),
-): Uint8Array {
+  writer: ByteWriter = briefWriter(),
+): string {
   writer.double(value)
   writeTtl(writer, expiresAt - now)
   writer.byte(Number(isBlocked))
-  return writer.toBytes()
+  return writer.toLatin1()
 }
 
-/** @throws {DecodeError} */
-export function readSum(reader: ByteReader): Sum {
+/** The inverse of {@link encodeSum}. @throws {DecodeError} */
+export function decodeSum(response: string): Sum {
+  return readSum(readerOf(response))
+}
+
+function readSum(reader: ByteReader): Sum {
   return { value: reader.double('a sum'), ttlMs: readTtl(reader), isBlocked: reader.byte('a flag') === 1 }
 }
 
@@ -94,16 +98,16 @@ export interface Total {
 }
 
 /** The inverse of {@link readTotal}. */
-export function encodeTotal(isCounted: boolean, time: number, count: Count | undefined, now: number): Uint8Array {
-  const writer = writerFor()
+export function encodeTotal(isCounted: boolean, time: number, count: Count | undefined, now: number): string {
+  const writer = briefWriter()
   writer.byte(Number(isCounted))
   writer.integer(time)
-  return count === undefined ? writer.toBytes() : encodeSum(count, now, writer)
+  return count === undefined ? writer.toLatin1() : encodeSum(count, now, writer)
 }
 
 /** @throws {DecodeError} */
-export function readTotal(response: Uint8Array): Total {
-  const reader = new ByteReader(response)
+export function readTotal(response: string): Total {
+  const reader = readerOf(response)
   const isCounted = reader.byte('a flag') === 1
   return { isCounted, time: reader.integer('a time'), sum: reader.isAtEnd ? undefined : readSum(reader) }
 }
@@ -130,13 +134,13 @@ export class RecentCounts<C extends Count = Count> {
 
   /** Returns a count whose window has not ended. */
   get(key: string, now: number): C | undefined {
-    const count = this.#counts.get(key)
+    const count = this.#counts.size === 0 ? undefined : this.#counts.get(key)
     return count !== undefined && count.expiresAt > now ? count : undefined
   }
 
   set(key: string, count: C | undefined, now: number): void {
     const counts = this.#counts
-    if (count === undefined) return void counts.delete(key)
+    if (count === undefined) return void (counts.size > 0 && counts.delete(key))
     const { capacity } = this
     if (counts.set(key, count).size <= capacity) return
     for (const [other, { expiresAt }] of counts) if (expiresAt <= now) counts.delete(other)

@@ -1,10 +1,11 @@
 import { copyString, errorMessage, type HearsayError } from 'hearsay-common'
-import { type CallOptions, MAX_TIMEOUT_MS, type MapClient } from './client.ts'
+import { MAX_TIMEOUT_MS, type MapClient } from './client.ts'
 import { applyCount, type Count, RecentCounts, readTotal, type Sum, sumOf, type Total } from './count.ts'
 import type { Holder } from './holder.ts'
 import type { MapService } from './map-service.ts'
 import { shardOf } from './protocol/shards.ts'
-import { COUNTS, isLazy, OPERATIONS, type Operation, plain, readResponse } from './wire.ts'
+import type { CallOptions } from './request.ts'
+import { COUNTS, isLazy, OPERATIONS, type Operation, plain } from './wire.ts'
 
 /** How often a process sends the requests that it has counted locally to the owners of their keys, in milliseconds. */
 const SYNC_MS = 250
@@ -144,7 +145,7 @@ export class Counters {
     const known = this.#table.get(key, at)
     const isFresh = known !== undefined && at - known.at < this.#client.silentMs(shardOf(key)) + BACKUP_LAG_MS
     try {
-      const entry = readResponse(await this.#client.read(key, plain(OPERATIONS.peek), ASK_BACKUP))
+      const entry = await this.#client.read(key, plain(OPERATIONS.peek), ASK_BACKUP)
       const count = entry && this.#service.decodeCount(at + entry.ttlMs, entry.value)
       if (!isFresh || count?.isBlocked === true || (count?.value ?? -Infinity) > known.value) this.#set(key, count)
       return true
@@ -241,7 +242,7 @@ export class Counters {
   }
 
   async #send(key: string, operation: Operation, options: CallOptions): Promise<Total> {
-    const total = readTotal(await this.#client.run(key, operation, options))
+    const total = readTotal(await this.#client.add(key, operation, options))
     this.#holder.shards.adoptTime(total.time)
     return total
   }

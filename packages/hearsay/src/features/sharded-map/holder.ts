@@ -119,10 +119,17 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     return this.#disk === 'opening' || this.#disk === 'full'
   }
 
-  onEvent(event: ReplicationEvent): void {
+  /** Runs operations on the shards, as one input to the protocols. See `ReplicatedShards.batch()`. */
+  batch<T>(action: () => T): T {
     const { host, run } = this.context
+    host.reportLag()
+    return run(() => this.#replication.batch(action))
+  }
+
+  onEvent(event: ReplicationEvent): void {
+    const { host } = this.context
     if (event.type === 'awaiting') this.#onAwaiting()
-    if (event.type === 'send-due') host.afterCallback(() => run(() => this.#replication.flush()))
+    if (event.type === 'send-due') host.afterCallback(this.#flushReplication)
     else if (event.type === 'diverged') this.#onDiverged(event.member)
     else if (event.type === 'loss') this.#onLoss(event.members)
     else if (event.type === 'gave-up') this.problems.onGaveUp(event.members)
@@ -266,6 +273,8 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     run(() => this.options.layer.close(ownership.ring))
     this.options.onStop()
   }
+
+  readonly #flushReplication = (): void => this.context.run(() => this.#replication.flush())
 
   #onOpened(): void {
     if (this.#preparation === 'opening') this.#preparation = 'opened'

@@ -1,6 +1,5 @@
-import { ByteReader, checkNoOptions, DecodeError, integers, type Rules } from 'hearsay-common'
+import { ByteReader, ByteWriter, checkNoOptions, integers, type Rules } from 'hearsay-common'
 import { MAX_BACKUPS } from '../../core/placement.ts'
-import { unpackTraceContext } from '../../core/trace-context.ts'
 import { lifecycleOf } from '../../node/leave.ts'
 import type { Plugin } from '../../node/plugin.ts'
 import { awaitedMembers } from '../../plugin-api/awaited-members.ts'
@@ -12,25 +11,24 @@ import { quorum } from '../quorum/index.ts'
 import { baseSettings, MAP_PREFIX, RING_RULES, ringRegistry } from '../ring/index.ts'
 import { rpc } from '../rpc/index.ts'
 import type { ShardedMapApi, ShardedMapOptions } from './api.ts'
-import { Connections, type Serve } from './connections.ts'
+import { Connections } from './connections.ts'
 import { convert } from './convert.ts'
 import { Holder } from './holder.ts'
 import { MapDirectory } from './map-directory.ts'
 import { MapService } from './map-service.ts'
+import { readKey } from './protocol/entry.ts'
 import { REPLICATION_EVENTS, REPLICATION_PROTOCOL } from './protocol/protocol.ts'
 import { ReplicationLayer } from './protocol/replication-layer.ts'
-import type { Reply } from './protocol/requests.ts'
-import { join } from './protocol/rope.ts'
-import { shardOf } from './protocol/shards.ts'
+import { RETRY, type Reply, writeReply } from './reply.ts'
 import { serveRestore } from './restore-service.ts'
 import { RESTORE_METHOD, readRestore } from './restore-wire.ts'
 import { readScan } from './scan.ts'
 import { serveScan } from './scan-service.ts'
 import { OpenShardedMap } from './sharded-map.ts'
-import { type Batch, CODEC_METHOD, KEY_METHOD, NOTHING, RETRY, readBatch, SCAN_METHOD } from './wire.ts'
+import { CODEC_METHOD, KEY_METHOD, NOTHING, readBatch, SCAN_METHOD } from './wire.ts'
 
 export type * from './api.ts'
-export { type CallOptions, MAX_TIMEOUT_MS, SLOW_MS } from './client.ts'
+export { MAX_TIMEOUT_MS, SLOW_MS } from './client.ts'
 export { MAP_BACKUP } from './backup-records.ts'
 export type { MapRecord } from './map-record.ts'
 export { type Sum, usesOf } from './count.ts'
@@ -44,6 +42,7 @@ export {
   labelOf,
   MAX_IMPORTED_KEY_LENGTH,
 } from './protocol/label.ts'
+export type { CallOptions } from './request.ts'
 export type { ScannedEntry } from './scan.ts'
 export type { OpenShardedMap } from './sharded-map.ts'
 export * from './fit-key.ts'
@@ -101,21 +100,8 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
       voting.onDiscard((missing) => maps.forEach(({ holder }) => holder.onDiscard(missing)))
       const awaited = context.use(awaitedMembers())
       awaited.add(() => [...maps.values()].flatMap(({ holder }) => holder.shards.awaited.map(({ name }) => name)))
-      const serve: Serve = ({ map, key, trace, needsMerge, batch: bytes }, from, later) => {
-        let batch: Batch
-        try {
-          batch = readBatch(new ByteReader(join(bytes)))
-        } catch (error) {
-          if (!(error instanceof DecodeError)) throw error
-          context.countDrop('ERR_OUT_OF_RANGE')
-          return RETRY
-        }
-        const open = maps.get(map)
-        if (open === undefined) return RETRY
-        if (needsMerge && !context.run(() => open.holder.shards.hasMergedWith(from, shardOf(key)))) return RETRY
-        return open.service.serve(key, batch, from, unpackTraceContext(trace || undefined), later)
-      }
-      const connections = new Connections(context, serve)
+      const connections = new Connections(context, (name) => maps.get(name)?.service)
+      context.hook('closing', () => maps.forEach((map) => map.onClosing()))
       for (const type of REPLICATION_EVENTS)
         replication.on(type, (event) => maps.get(event.ring.slice(MAP_PREFIX.length))?.holder.onEvent(event))
       context.hook('close', async () => void (await closing))
@@ -139,19 +125,13 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
       })
       calls.handle(KEY_METHOD, async (payload, { from }) => {
         const reader = new ByteReader(payload)
-        const request = {
-          id: 0,
-          map: reader.text('a map name'),
-          key: reader.text('a key'),
-          trace: '',
-          needsMerge: false,
-          batch: reader.rest(),
-        }
-        const { status, body } = await new Promise<Reply>((resolve) => {
-          const reply = serve(request, from, resolve)
-          if (reply !== undefined) resolve(reply)
-        })
-        return join([Uint8Array.of(status), body].flat())
+        const map = maps.get(reader.text('a map name'))
+        const request = { key: readKey(reader), trace: undefined, needsMerge: false, batch: readBatch(reader) }
+        const { promise, resolve } = Promise.withResolvers<Reply>()
+        const reply = map === undefined ? RETRY : map.holder.batch(() => map.service.serve(request, from, resolve))
+        const writer = new ByteWriter()
+        writeReply(writer, reply ?? (await promise))
+        return writer.toBytes()
       })
       const open = (name: string, options: ShardedMapOptions): OpenShardedMap<unknown> => {
         const { maxBytes, backups = 1 } = options

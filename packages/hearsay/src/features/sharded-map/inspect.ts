@@ -10,8 +10,10 @@ import type { ShardedMapRestoreOptions, ShardedMapRestoreResult, ShardedMapSetOp
 import { type MapAccess, restoreMapBackup, writeMapBackup } from './map-backup.ts'
 import { tooLarge } from './memory.ts'
 import { MAX_COPIED_BYTES } from './protocol/entry.ts'
+import { unpack } from './protocol/packed.ts'
 import { shardOf } from './protocol/shards.ts'
 import { View } from './protocol/view.ts'
+import { decodeOutcomes, isFinal, RETRY, type Reply, readReply, YES } from './reply.ts'
 import {
   emptyUnlessFinal,
   SCAN_RETRY_MS,
@@ -27,16 +29,12 @@ import {
   CONVERSIONS,
   writeBatch,
   isRead,
-  isYes,
   KEY_METHOD,
   OPERATIONS,
   type Operation,
   operationOf,
   plain,
-  readOutcomes,
-  readResponse,
   SCANS,
-  STATUSES,
 } from './wire.ts'
 
 const TIMEOUT_MS = 10_000
@@ -93,9 +91,9 @@ export async function readMapKey(
   key: string,
 ): Promise<MapValue | undefined> {
   const owner = new KeyOwner(node, ring, key)
-  const entry = readResponse(await owner.run(plain(OPERATIONS.get)))
+  const entry = (await owner.run(plain(OPERATIONS.get))).found
   if (entry === undefined) return undefined
-  const stored = { version: entry.version, ttlMs: entry.ttlMs, value: entry.value }
+  const stored = { version: entry.version, ttlMs: entry.ttlMs, value: unpack(entry.value) }
   const reader = new ByteReader(await owner.convert(CONVERSIONS.toJson, stored.value))
   const codec = CODECS[reader.integer('a codec', 0, CODECS.length - 1)] as MapValue['codec']
   return { ...stored, codec, isExact: reader.integer('a flag', 0, 1) === 1, json: decodeUtf8(reader.rest()) }
@@ -122,7 +120,7 @@ export async function writeMapKey(
   const owner = new KeyOwner(node, ring, key)
   const value = await owner.convert(CONVERSIONS.fromInput, input)
   if (value.length > MAX_COPIED_BYTES) throw tooLarge(value.length)
-  return isYes(await owner.run(operationOf(OPERATIONS.set, options, value)))
+  return hasHeld(await owner.run(operationOf(OPERATIONS.set, options, value)))
 }
 
 /**
@@ -135,7 +133,7 @@ export async function writeMapKey(
  * await deleteMapKey(node, await findMap(node, 'plans'), 'asha')
  */
 export async function deleteMapKey(node: BaseNode & RpcApi, ring: RingDescription, key: string): Promise<boolean> {
-  return isYes(await new KeyOwner(node, ring, key).run(plain(OPERATIONS.delete)))
+  return hasHeld(await new KeyOwner(node, ring, key).run(plain(OPERATIONS.delete)))
 }
 
 /**
@@ -257,19 +255,19 @@ class KeyOwner {
   }
 
   /** Runs an operation. All attempts of a write have the same id, so it takes effect once. */
-  async run(operation: Operation): Promise<Uint8Array> {
+  async run(operation: Operation): Promise<Reply> {
     const sequence = Number(!isRead(operation))
     const slot = sequence && Number.parseInt(crypto.randomUUID().slice(-12), 16)
     for (let isRetry = false; ; isRetry = true) {
       const batch = { slot, sequence, operations: [operation], isRetry }
       const writer = writerFor(this.#route.map)
       writer.text(this.#key)
-      const reply = await this.#call(KEY_METHOD, writeBatch(writer, batch).toBytes())?.catch(emptyUnlessFinal)
-      const status = reply?.[0]
-      const isFinal = status === STATUSES.served || status === STATUSES.failed
-      const [outcome] = isFinal && reply ? readOutcomes({ status, body: reply.subarray(1) }, batch) : []
+      writeBatch(writer, batch)
+      const bytes = await this.#call(KEY_METHOD, writer.toBytes())?.catch(emptyUnlessFinal)
+      const reply = bytes?.length ? readReply(new ByteReader(bytes)) : RETRY
+      const [outcome] = reply.outcomes === '' ? [] : decodeOutcomes(reply, 1)
       if (outcome instanceof Error) throw outcome
-      if (outcome !== undefined) return outcome
+      if (isFinal(reply)) return reply
       await this.#pause(sequence > 0 ? '; the write may or may not have run' : '')
     }
   }
@@ -297,4 +295,8 @@ class KeyOwner {
     const problem = `no member of sharded map "${this.#route.map}" has served the key within ${TIMEOUT_MS} ms`
     throw new HearsayError('ERR_TIMEOUT', problem + note)
   }
+}
+
+function hasHeld(reply: Reply): boolean {
+  return decodeOutcomes(reply, 1)[0] === YES
 }

@@ -2,16 +2,16 @@
 import type { Stamp } from './protocol/change.ts'
 import { Entry } from './protocol/entry.ts'
 import { endsSession, isSession, type Label, labelAfter, labelOf } from './protocol/label.ts'
+import type { Packed } from './protocol/packed.ts'
 import { afterCleanup, afterDeletion, type Ending, MIGRATION_MS, tombstone } from './protocol/tombstones.ts'
+import { NO, YES } from './reply.ts'
 import { CONDITIONS, OPERATIONS, type Operation } from './wire.ts'
 
-const NO = Uint8Array.of(0)
-const YES = Uint8Array.of(1)
-
-/** The response to a write, and the key's new entry. Without `entry`, the key stays as it is. */
+/** The response to a write, and what becomes of its key. */
 export interface Outcome {
-  readonly response: Uint8Array
-  readonly entry?: Entry | undefined
+  readonly response: string
+  /** The key's new entry, or undefined to remove the key. */
+  readonly entry: Entry | undefined | 'unchanged'
 }
 
 /** A key on its owner, as a write finds it. */
@@ -25,11 +25,13 @@ export interface KeyState extends Pick<Stamp, 'version'> {
   readonly awaitsImport: boolean
 }
 
+const REFUSED: Outcome = { response: NO, entry: 'unchanged' }
+
 /** Runs a write other than `increment` and `count`. */
 export function applyWrite(operation: Operation, state: KeyState): Outcome {
   const { stored, version, now } = state
   const current = stored?.isTombstone === true ? undefined : stored
-  if (!holds(operation, current, state)) return { response: NO }
+  if (!holds(operation, current, state)) return REFUSED
   const existed = current === undefined ? NO : YES
   switch (operation.type) {
     case OPERATIONS.set:
@@ -37,15 +39,15 @@ export function applyWrite(operation: Operation, state: KeyState): Outcome {
     case OPERATIONS.expire:
     case OPERATIONS.renew: {
       const entry = current && prolonged(operation, current, state)
-      return entry === undefined ? { response: existed } : { response: YES, entry }
+      return entry === undefined ? { response: existed, entry: 'unchanged' } : { response: YES, entry }
     }
     case OPERATIONS.drop:
-      return current === undefined ? { response: NO } : { response: YES, entry: afterCleanup(current, version, now) }
+      return current === undefined ? REFUSED : { response: YES, entry: afterCleanup(current, version, now) }
     case OPERATIONS.invalidate:
-      if (current === undefined) return { response: NO }
+      if (current === undefined) return REFUSED
       return { response: YES, entry: afterDeletion(current, 'logout', version, now) }
     default:
-      return { response: existed, ...deleted(operation, state) }
+      return { response: existed, entry: deleted(operation, state) }
   }
 }
 
@@ -71,7 +73,7 @@ function entryFor(operation: Operation, current: Entry | undefined, { stored, ve
   const generation = isSession(entryClass) ? (operation.generation ?? inherited) : 0
   const uses = Number(isUsed === true || (current?.tracksReads === true && current.uses > 0))
   const label = labelAfter(stored?.label, entryClass, generation)
-  return new Entry({ version, expiresAt: now + ttlMs, label, uses, usedAt: now }, argument as Uint8Array, true)
+  return new Entry({ version, expiresAt: now + ttlMs, label, uses, usedAt: now }, argument as Packed, true)
 }
 
 /** Returns undefined if a renewal is not needed. */
@@ -93,23 +95,21 @@ function afterProlonging(label: Label, isRenewal: boolean): Label {
 }
 
 /** Even an absent key is deleted, because another copy or a backup may have it. */
-function deleted(operation: Operation, state: KeyState): Pick<Outcome, 'entry'> {
+function deleted(operation: Operation, state: KeyState): Outcome['entry'] {
   const { stored, version, now, awaitsImport } = state
   const ending: Ending = operation.class === 'cleared' ? 'cleared' : 'logout'
   if (stored?.isTombstone === true) {
     const isNews = ending === 'logout' && stored.label.class !== 'logout' && isLogoutOf(operation, stored)
     const isImports = stored.label.imported?.state === 'imported'
     const label = labelAfter(stored.label, isNews ? ending : stored.label.class)
-    return isNews || isImports ? { entry: tombstone(label, version, now, stored.expiresAt) } : {}
+    return isNews || isImports ? tombstone(label, version, now, stored.expiresAt) : 'unchanged'
   }
   if (operation.type === OPERATIONS.destroy) {
     const expiresAt = stored?.expiresAt ?? now + operation.ttlMs
-    return { entry: tombstone(labelAfter(stored?.label, ending), version, now, expiresAt) }
+    return tombstone(labelAfter(stored?.label, ending), version, now, expiresAt)
   }
   const entry = stored && afterDeletion(stored, ending, version, now)
-  return {
-    entry: entry ?? (awaitsImport ? tombstone(labelOf('deleted'), version, now, now + MIGRATION_MS) : undefined),
-  }
+  return entry ?? (awaitsImport ? tombstone(labelOf('deleted'), version, now, now + MIGRATION_MS) : undefined)
 }
 
 /** A `cleared` tombstone without an import's mark can only be that of a session. */

@@ -1,43 +1,44 @@
 import { badOption, HearsayError } from 'hearsay-common'
-import type { TraceContext } from '../../core/trace-context.ts'
+import { type TraceContext, unpackTraceContext } from '../../core/trace-context.ts'
 import {
   type Codec,
   type CodecName,
   decodeValue,
-  encodeValue,
+  encodeForCopy,
   resolveCodec,
   SchemaCodec,
 } from '../../plugin-api/codec.ts'
-import { HANDLERS, writerFor } from '../ring/index.ts'
+import { HANDLERS } from '../ring/index.ts'
 import { AnnouncedWrites } from './announced-writes.ts'
+import type { Server } from './connections.ts'
 import { applyCount, type Count, encodeSum, encodeTotal, RecentCounts, usesOf } from './count.ts'
 import type { Holder } from './holder.ts'
+import type { KeyRequest } from './items.ts'
 import { applyWrite, type KeyState, type Outcome } from './key-operations.ts'
 import { checkRoom, crowdedKeys } from './memory.ts'
-import { MAX_RESULT_BYTES, RESULT_MS } from './protocol/change.ts'
+import { type Change, MAX_RESULT_BYTES, RESULT_MS, type Result } from './protocol/change.ts'
 import { Entry, MAX_KEY_LENGTH, SEGMENTS } from './protocol/entry.ts'
 import { prefixOf } from './protocol/eviction-order.ts'
 import { isSession, labelAfter } from './protocol/label.ts'
+import { type Packed, unpackBriefly } from './protocol/packed.ts'
 import type { LocalShard, ReplicatedShards } from './protocol/replicated-shards.ts'
-import type { Reply } from './protocol/requests.ts'
-import { join, type Pieces } from './protocol/rope.ts'
 import { shardOf } from './protocol/shards.ts'
 import { afterDeletion, MIGRATION_MS } from './protocol/tombstones.ts'
 import {
-  type Batch,
-  COUNTS,
-  encodeResponse,
+  ABSENT,
+  encodeFound,
+  encodeOutcome,
   failure,
   INTERRUPTED,
-  isLazy,
-  isRead,
-  NOTHING,
-  OPERATIONS,
-  type Operation,
+  isFinal,
   RETRY,
+  type Reply,
+  replyWith,
   STATUSES,
-  writeOutcome,
-} from './wire.ts'
+  SUPERSEDED,
+  served,
+} from './reply.ts'
+import { type Batch, COUNTS, isLazy, isRead, OPERATIONS, type Operation, valueLengthOf } from './wire.ts'
 
 /** A value longer than this is assumed not to be a number, which saves decoding it. */
 const MAX_NUMBER_BYTES = 1024
@@ -47,7 +48,7 @@ const STORE_MS = 1000
 const COUNT_BYTES = 8
 
 /** Runs the operations of a sharded map on the holders of their key. */
-export class MapService {
+export class MapService implements Server {
   readonly name: string
   readonly subject: string
   readonly codec: Codec<unknown>
@@ -66,7 +67,7 @@ export class MapService {
    */
   readonly #unstored: RecentCounts<Count & { readonly entry: Entry }>
   /** For each client slot, oldest first: the last request that has changed `#unstored`. A retry must not count again. */
-  readonly #unstoredResults = new Map<number, { readonly sequence: number; readonly response: Uint8Array }>()
+  readonly #unstoredResults = new Map<number, Result>()
   #isStoreDue = false
 
   constructor(holder: Holder, codec: Codec<unknown>) {
@@ -89,12 +90,18 @@ export class MapService {
       : (names.find((name) => resolveCodec(name) === this.codec) ?? 'custom')
   }
 
-  get #now(): number {
-    return this.#holder.context.host.elapsed()
+  batch(action: () => void): void {
+    this.#holder.batch(action)
+  }
+
+  /** Returns false if this node is sure to have no copy of a key. */
+  mayHold(key: string): boolean {
+    const id = shardOf(key)
+    return this.#shards.local.get(id) !== undefined || this.#holder.context.ownership.isOwner(id)
   }
 
   /** Answers a read from this node's own copy. Returns undefined if the read must be sent as a request instead. */
-  readAtOnce(key: string, operation: Operation): Pieces | undefined {
+  readAtOnce(key: string, operation: Operation): Reply | undefined {
     const id = shardOf(key)
     return this.needsOwner(id, key, operation) || this.#announced.isAwaited(key)
       ? undefined
@@ -112,54 +119,49 @@ export class MapService {
   }
 
   /** Answers a read from this node's copy. Returns undefined if the copy cannot answer it at once. */
-  #read(id: number, key: string, operation: Operation): Pieces | undefined {
-    const { host, ownership, counters, run } = this.#holder.context
-    const allowsPending = operation.type !== OPERATIONS.get
-    host.reportLag()
-    const entry = run(() => this.#shards.read(id, key, allowsPending))
+  #read(id: number, key: string, { type }: Operation): Reply | undefined {
+    const shards = this.#shards
+    const { ownership, counters } = this.#holder.context
+    const allowsPending = type !== OPERATIONS.get
+    const entry = shards.read(id, key, allowsPending)
     if (entry === false) return undefined
-    const now = host.elapsed()
+    const { now } = shards
     const hasExpired = entry !== undefined && entry.expiresAt <= now
     if (hasExpired && !allowsPending) return undefined
     if (ownership.isOwner(id)) counters.served++
-    const response = encodeResponse(hasExpired ? undefined : entry, now)
-    if (operation.type === OPERATIONS.use) run(() => this.#shards.onRead(id, key))
-    return response
+    const reply = hasExpired ? ABSENT : replyWith(entry, now)
+    if (type === OPERATIONS.use) shards.onRead(id, key)
+    return reply
   }
 
   /**
    * Decodes a count, which is stored as a number, or as `{ blockedCount }` if the client is blocked.
    * @throws {HearsayError}
    */
-  decodeCount(expiresAt: number, bytes: Uint8Array): Count {
+  decodeCount(expiresAt: number, bytes: Packed): Count {
     const stored = bytes.length > MAX_NUMBER_BYTES ? undefined : this.decode(bytes)
     const value: unknown = typeof stored === 'object' ? Reflect.get(stored ?? {}, 'blockedCount') : stored
     if (typeof value === 'number') return { value, expiresAt, isBlocked: typeof stored === 'object' }
     throw badOption(`cannot increment a key of ${this.subject}, because its value is not a number`)
   }
 
-  /** Serves a request. Returns the reply if it is ready at once, and otherwise passes it to `later`. An announcement has none. */
-  serve(
+  serve({ key, trace, needsMerge, batch }: KeyRequest, from: string, later: (reply: Reply) => void): Reply | undefined {
+    if (needsMerge && !this.#shards.hasMergedWith(from, shardOf(key))) return RETRY
+    return this.serveKey(key, batch, from, unpackTraceContext(trace), later)
+  }
+
+  /** Like {@link serve}, for a request that needs no merge. */
+  serveKey(
     key: string,
     batch: Batch,
     from: string,
     traceContext: TraceContext | undefined,
     later: (reply: Reply) => void,
   ): Reply | undefined {
-    if (batch.operations.length === 0) {
-      this.announce(key, batch, from)
-      return undefined
-    }
+    if (batch.operations.length === 0) return void this.announce(key, batch, from)
     if (batch.sequence === 0 && this.#announced.isAwaited(key)) return RETRY
     if (!HANDLERS.hasSubscribers) return this.#serve(key, batch, later)
-    const run = (): Promise<Reply> =>
-      new Promise((resolve) => {
-        const reply = this.#serve(key, batch, resolve)
-        if (reply !== undefined) resolve(reply)
-      })
-    const { node, ownership } = this.#holder.context
-    const traced = { node, ring: ownership.ring, key: '', from, traceContext }
-    return void HANDLERS.trace(traced, run).then(later, () => later(INTERRUPTED))
+    return void this.#serveTraced(key, batch, from, traceContext).then(later, later.bind(undefined, INTERRUPTED))
   }
 
   /** See {@link AnnouncedWrites}. */
@@ -167,76 +169,81 @@ export class MapService {
     if (key.length <= MAX_KEY_LENGTH) this.#announced.add(key, batch, from)
   }
 
-  #serve(key: string, batch: Batch, later: (reply: Reply) => void): Reply | undefined {
-    const { host, run } = this.#holder.context
-    const id = shardOf(key)
-    try {
-      const response = batch.sequence === 0 ? this.#read(id, key, batch.operations[0] as Operation) : host.reportLag()
-      if (response !== undefined) return { status: STATUSES.served, body: response }
-    } catch (error) {
-      if (!(error instanceof HearsayError)) throw error
-      return failure(error)
-    }
-    return run(() => this.#serveAsOwner(id, key, batch, later))
+  #serveTraced(key: string, batch: Batch, from: string, traceContext: TraceContext | undefined): Promise<Reply> {
+    const { node, ownership } = this.#holder.context
+    const run = (): Promise<Reply> =>
+      new Promise((resolve) => {
+        const reply = this.#serve(key, batch, resolve)
+        if (reply !== undefined) resolve(reply)
+      })
+    return HANDLERS.trace({ node, ring: ownership.ring, key: '', from, traceContext }, run)
   }
 
-  #serveAsOwner(id: number, key: string, batch: Batch, later: (reply: Reply) => void): Reply | undefined {
+  #serve(key: string, batch: Batch, later: (reply: Reply) => void): Reply | undefined {
     const shards = this.#shards
-    const { slot, sequence, operations } = batch
+    const id = shardOf(key)
+    const operation = batch.sequence === 0 ? batch.operations[0] : undefined
+    const read = operation && this.#read(id, key, operation)
+    if (read !== undefined) return read
     const shard = shards.open(id)
     if (shard === undefined) {
-      const isFinal = shards.isOverdue && shards.availabilityOf(id) === 'unavailable'
-      return isFinal ? failure(this.#holder.problems.unavailable()) : RETRY
+      const isLost = shards.isOverdue && shards.availabilityOf(id) === 'unavailable'
+      return isLost ? failure(this.#holder.problems.unavailable()) : RETRY
     }
-    const isLazyBatch = operations.every(isLazy)
-    const recorded = sequence > 0 ? this.#resultOf(id, slot, sequence) : undefined
-    if (recorded === 'superseded') return { status: STATUSES.superseded, body: NOTHING }
-    const failedDisk = shards.failedDiskOf(shard)
-    const isBacklogged = isLazyBatch && shards.pending.writes > this.#replacements.capacity
-    if (isBacklogged && failedDisk === undefined) return RETRY
-    // No request waits for a failed disk, except a retry, whose first attempt may be among the pending writes.
-    if (failedDisk !== undefined && sequence === 0) return { status: STATUSES.served, body: NOTHING } // it has expired
-    const needsCommit = sequence > 0 && !isLazyBatch && (shard.hasPending || !shard.isCommitted)
-    const isFirstAttempt = !batch.isRetry && recorded === undefined
-    if (failedDisk !== undefined && needsCommit && isFirstAttempt) return failure(this.#diskError(failedDisk))
-    // A read-only view never confirms its copies. Even a write that changes nothing may rest on one that no disk has.
-    if (needsCommit && !shard.hasPending) return RETRY
-    const body =
-      recorded ?? (sequence === 0 ? this.#removeExpired(key, shard) : this.#run(key, shard, batch, isLazyBatch))
-    const reply = { status: STATUSES.served, body }
-    this.#announced.onServed(key, batch)
-    if (operations.some(({ type }) => type === OPERATIONS.use)) shards.onRead(id, key)
+    const reply = operation ? this.#readAsOwner(shard, key, operation) : this.#write(shard, key, batch)
+    if (!isFinal(reply) || reply.status === STATUSES.failed) return reply
     this.#holder.context.counters.served++
-    if (isLazyBatch || !shard.hasPending) return reply
-    shard.afterPending((isCommitted) => later(isCommitted ? reply : INTERRUPTED))
+    const skipsCommit = operation ? shards.failedDiskOf(shard) !== undefined : batch.operations.every(isLazy)
+    if (skipsCommit || !shard.hasPending) return reply
+    shard.afterPending(replyAfter(reply, later))
     return undefined
   }
 
   /**
-   * Answers a `get` on the key's owner. If the key has expired, it is first removed from all copies. Otherwise a
-   * backup, on which the key expires slightly later, could bring it back.
+   * Answers a read that the copy could not answer at once. If the key has expired, it is first removed from all copies.
+   * Otherwise a backup, on which the key expires slightly later, could bring it back.
    */
-  #removeExpired(key: string, shard: LocalShard): Pieces {
-    const now = this.#now
+  #readAsOwner(shard: LocalShard, key: string, { type }: Operation): Reply {
+    const shards = this.#shards
+    if (shards.failedDiskOf(shard) !== undefined) return ABSENT // it has expired, and no read waits for a failed disk
+    const { now } = shards
     const entry = shard.get(key)
-    if (entry?.isTombstone !== false || entry.expiresAt > now) return encodeResponse(entry, now)
-    this.#shards.remove(shard, [key])
-    return NOTHING
+    const hasExpired = entry?.isTombstone === false && entry.expiresAt <= now
+    if (hasExpired) shards.remove(shard, [key])
+    const reply = hasExpired ? ABSENT : replyWith(entry, now)
+    if (type === OPERATIONS.use) shards.onRead(shard.id, key)
+    return reply
+  }
+
+  /** Runs a request that writes, unless it has run before or must not run now. */
+  #write(shard: LocalShard, key: string, batch: Batch): Reply {
+    const shards = this.#shards
+    const { slot, sequence, operations } = batch
+    const recorded = this.#resultOf(shard.id, slot, sequence)
+    if (recorded === 'superseded') return SUPERSEDED
+    const isLazyBatch = operations.every(isLazy)
+    const failedDisk = shards.failedDiskOf(shard)
+    const isBacklogged = isLazyBatch && shards.pending.writes > this.#replacements.capacity
+    if (isBacklogged && failedDisk === undefined) return RETRY
+    // No request waits for a failed disk, except a retry, whose first attempt may be among the pending writes.
+    const needsCommit = !isLazyBatch && (shard.hasPending || !shard.isCommitted)
+    const isFirstAttempt = !batch.isRetry && recorded === undefined
+    if (failedDisk !== undefined && needsCommit && isFirstAttempt) return failure(this.#diskError(failedDisk))
+    // A read-only view never confirms its copies. Even a write that changes nothing may rest on one that no disk has.
+    if (needsCommit && !shard.hasPending) return RETRY
+    const reply = served(recorded?.response ?? this.#run(key, shard, batch, isLazyBatch, failedDisk))
+    this.#announced.onServed(key, batch)
+    if (operations.some(isUse)) shards.onRead(shard.id, key)
+    return reply
   }
 
   /** Runs a request as one change. It stops early if the responses get too large to be kept for a retry. */
-  #run(
-    key: string,
-    shard: LocalShard,
-    { slot, sequence, operations, isRetry }: Batch,
-    isLazyBatch: boolean,
-  ): Uint8Array {
-    const writer = writerFor()
+  #run(key: string, shard: LocalShard, batch: Batch, isLazyBatch: boolean, failedDisk: string | undefined): string {
+    const { slot, sequence, operations, isRetry } = batch
     const shards = this.#shards
-    const isOfCounts = operations.every(({ type }) => type === OPERATIONS.count)
-    const isInMemory = isLazyBatch && isOfCounts && shards.failedDiskOf(shard) !== undefined
+    const isInMemory = isLazyBatch && failedDisk !== undefined && operations.every(isCount)
     if (!isInMemory) this.#evictFor(key, shard, operations)
-    const now = this.#now
+    const { now } = shards
     const found = this.#unstoredEntry(key, shard) ?? shard.get(key)
     const first = shards.nextStamp(shard)
     const { forgottenUntil, lastImport, tombstones } = shards.local
@@ -245,26 +252,26 @@ export class MapService {
     const awaitsImport = isMigrating && tombstones < shards.account.maxTombstones / 2
     let entry = found !== undefined && found.expiresAt > now ? found : undefined
     let writes = 0
+    let response = ''
     for (const operation of operations) {
-      if (writer.length > MAX_RESULT_BYTES / 2) break
+      if (response.length > MAX_RESULT_BYTES / 2) break
       try {
         const state = { stored: entry, version: first.version + writes, now, forgottenUntil, awaitsImport }
         const outcome = this.#apply(key, operation, state)
-        if (writer.length + outcome.response.length > MAX_RESULT_BYTES - 8) break
-        if ('entry' in outcome) {
-          if (!isLazyBatch) this.assertStorable(shard)
+        if (outcome === undefined || response.length + outcome.response.length > MAX_RESULT_BYTES - 8) break
+        if (outcome.entry !== 'unchanged') {
+          if (!isLazyBatch && failedDisk !== undefined) throw this.#diskError(failedDisk)
           // An existing count always goes on, and a new one that expires makes room for itself.
-          const isExempt = operation.type === OPERATIONS.count && (entry !== undefined || outcome.entry?.isEvictable)
-          if (isExempt !== true) this.#assertRoom(shard, key, outcome.entry)
+          const isExempt = isCount(operation) && (entry !== undefined || outcome.entry?.isEvictable === true)
+          if (!isExempt) this.#assertRoom(shard, key, outcome.entry)
           entry = outcome.entry
           writes++
         }
-        writeOutcome(writer, outcome.response)
+        response += encodeOutcome(outcome.response)
       } catch (error) {
-        writeOutcome(writer, error instanceof Error ? error : new Error(String(error)))
+        response += encodeOutcome(error instanceof Error ? error : new Error(String(error)))
       }
     }
-    const response = writer.toBytes()
     // A request that changes nothing needs no write, unless it is a retry. A retry must record its result, because the
     // first attempt may still arrive, and must then not run.
     const hasExpired = writes === 0 && found?.isTombstone === false && entry === undefined
@@ -277,15 +284,16 @@ export class MapService {
     this.#unstored.set(key, undefined, now)
     const mode = isLazyBatch ? 'lazy' : operations.every(isOfStore) ? 'quiet' : 'normal'
     if (hasExpired) shards.remove(shard, [key], mode)
-    const { view, writer: author, version } = hasExpired ? shards.nextStamp(shard) : first
-    const change = {
+    const { view, writer, version } = hasExpired ? shards.nextStamp(shard) : first
+    const change: Change = {
       view,
-      writer: author,
+      writer,
       version: version + Math.max(0, writes - 1),
       kind: writes === 0 || operations.every(isHousekeeping) ? 'cleanup' : 'write',
-      entries: writes === 0 ? [] : [[key, entry] as const],
+      entries: writes === 0 ? [] : [{ key, entry }],
       result: { slot, sequence, response },
-    } as const
+      startsAfter: 0,
+    }
     shards.write(shard, change, undefined, mode)
     return response
   }
@@ -304,23 +312,23 @@ export class MapService {
   }
 
   #keepInMemory(key: string, entry: Entry | undefined): void {
-    const count = this.#countOf(entry, this.#now)
-    this.#unstored.set(key, count && { ...count, entry: entry as Entry }, this.#now)
+    const count = this.#countOf(entry, this.#shards.now)
+    this.#unstored.set(key, count && { ...count, entry: entry as Entry }, this.#shards.now)
     this.#storeLater()
   }
 
-  #keepResult(slot: number, sequence: number, response: Uint8Array): void {
+  #keepResult(slot: number, sequence: number, response: string): void {
     const results = this.#unstoredResults
     results.delete(slot)
-    results.set(slot, { sequence, response: response.slice() })
+    results.set(slot, { slot, sequence, response })
     if (results.size > this.#replacements.capacity) results.delete(results.keys().next().value as number)
   }
 
   /** See `ShardTable.resultOf()`. */
-  #resultOf(id: number, slot: number, sequence: number): Uint8Array | 'superseded' | undefined {
-    const unstored = this.#unstoredResults.get(slot)
+  #resultOf(id: number, slot: number, sequence: number): Result | 'superseded' | undefined {
+    const unstored = this.#unstoredResults.size === 0 ? undefined : this.#unstoredResults.get(slot)
     if (unstored === undefined || unstored.sequence < sequence) return this.#shards.local.resultOf(id, slot, sequence)
-    return unstored.sequence === sequence ? unstored.response : 'superseded'
+    return unstored.sequence === sequence ? unstored : 'superseded'
   }
 
   #storeLater(): void {
@@ -339,10 +347,10 @@ export class MapService {
       const shard = shards.open(id)
       if (shard === undefined ? ownership.isOwner(id) : shards.failedDiskOf(shard)) return this.#storeLater()
       const entry = shard && this.#unstoredEntry(key, shard)
-      this.#unstored.set(key, undefined, this.#now)
+      this.#unstored.set(key, undefined, this.#shards.now)
       if (shard === undefined || entry === undefined) continue
       const stamp = shards.nextStamp(shard)
-      const entries = [[key, entry.with({ version: stamp.version })] as const]
+      const entries = [{ key, entry: entry.with({ version: stamp.version }) }]
       shards.write(shard, { ...stamp, kind: 'write', entries }, undefined, 'lazy')
     }
   }
@@ -369,18 +377,23 @@ export class MapService {
     const { eviction, account } = this.#shards
     let largest = -1
     for (const operation of operations) {
-      const { type, argument } = operation
-      if (writesEvictable(operation)) largest = Math.max(largest, (argument as Uint8Array).length)
+      const { type } = operation
+      if (writesEvictable(operation)) largest = Math.max(largest, valueLengthOf(operation))
       else if (type === OPERATIONS.count && shard.get(key) === undefined) largest = Math.max(largest, COUNT_BYTES)
       else if (type === OPERATIONS.destroy || type === OPERATIONS.delete)
         eviction.limitTombstones(account.maxTombstones)
     }
-    const keys = largest < 0 ? [] : crowdedKeys(shard, key, largest, this.#now)
+    if (largest < 0) return
+    const keys = crowdedKeys(shard, key, largest, this.#shards.now)
     if (keys.length > 0) this.#shards.remove(shard, keys)
   }
 
-  #apply(key: string, operation: Operation, state: KeyState): Outcome {
-    if (isRead(operation)) return { response: join(encodeResponse(state.stored, state.now)) }
+  /** Returns undefined if the response is too large to be kept. */
+  #apply(key: string, operation: Operation, state: KeyState): Outcome | undefined {
+    if (isRead(operation)) {
+      const response = encodeFound(replyWith(state.stored, state.now).found)
+      return response === undefined ? undefined : { response, entry: 'unchanged' }
+    }
     if (operation.type === OPERATIONS.count) return this.#count(key, operation, state)
     return operation.type === OPERATIONS.increment ? this.#increment(operation, state) : applyWrite(operation, state)
   }
@@ -403,7 +416,7 @@ export class MapService {
       throw badOption(`a rate limiter's key is a key of your own in ${this.subject}: give the limiter a prefix`)
     const replacedAt = this.#replacements.get(key, now)?.time ?? -Infinity
     if (!(leftMs > 0) || (time > lateAt && lateAt <= replacedAt))
-      return { response: encodeTotal(false, time, before, now) }
+      return { response: encodeTotal(false, time, before, now), entry: 'unchanged' }
     if (isReplacement)
       this.#replacements.set(key, { time, value: 0, isBlocked: false, expiresAt: now + RESULT_MS }, now)
     // The sender may not know of a recent reset, and so report the end of the old window. Correct that, because the
@@ -411,16 +424,16 @@ export class MapService {
     const minLeftMs = replacedAt > 0 ? operation.ttlMs - (time - replacedAt) / 1000 : 0
     const after = applyCount(before, operation, now, Math.max(leftMs, minLeftMs))
     const response = encodeTotal(true, time, operation.condition === COUNTS.reset ? before : after, now)
-    if (after === before && operation.condition !== COUNTS.reset) return { response }
+    if (after === before && operation.condition !== COUNTS.reset) return { response, entry: 'unchanged' }
     if (after !== undefined)
       return { response, entry: this.#entryOf(after, after.expiresAt < Infinity ? 'count' : 'own', state) }
-    if (stored?.isTombstone === true) return { response }
+    if (stored?.isTombstone === true) return { response, entry: 'unchanged' }
     return { response, entry: stored && afterDeletion(stored, 'logout', version, now) }
   }
 
   #countOf(entry: Entry | undefined, now: number): Count | undefined {
     if (entry === undefined || entry.isTombstone || entry.expiresAt <= now) return undefined
-    return this.decodeCount(entry.expiresAt, entry.value as Uint8Array)
+    return this.decodeCount(entry.expiresAt, entry.packed as Packed)
   }
 
   #entryOf(count: Count, entryClass: 'own' | 'count', { stored, version, now }: KeyState): Entry {
@@ -434,13 +447,25 @@ export class MapService {
       uses: usesOf(count),
       usedAt: now,
     }
-    return new Entry(fields, encodeValue(this.codec, isBlocked ? { blockedCount: value } : value))
+    return new Entry(fields, encodeForCopy(this.codec, isBlocked ? { blockedCount: value } : value))
   }
 
   /** @throws {HearsayError} `ERR_UNDECODABLE` */
-  decode(bytes: Uint8Array): unknown {
-    return decodeValue(this.codec, bytes, this.#valueName)
+  decode(bytes: Packed): unknown {
+    return decodeValue(this.codec, unpackBriefly(bytes), this.#valueName)
   }
+}
+
+function replyAfter(reply: Reply, later: (reply: Reply) => void): (isCommitted: boolean) => void {
+  return (isCommitted) => later(isCommitted ? reply : INTERRUPTED)
+}
+
+function isUse({ type }: Operation): boolean {
+  return type === OPERATIONS.use
+}
+
+function isCount({ type }: Operation): boolean {
+  return type === OPERATIONS.count
 }
 
 /** Returns whether an operation only follows from a read. The other side of a partition may ignore it. */

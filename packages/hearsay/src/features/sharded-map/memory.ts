@@ -34,7 +34,7 @@ export function checkRoom(
   const isEvictable = entry?.isEvictable === true
   if (entry !== undefined && entry.length > MAX_COPIED_BYTES) return tooLarge(entry.length)
   const isBacklogged = isEvictable && growth > 0 && shards.pending.bytes > Math.max(maxBytes, MIN_PENDING_BYTES)
-  if (isBacklogged || shard.backups.some(({ backlog }) => backlog > MAX_BACKLOG))
+  if (isBacklogged || shard.backups.some(isFarBehind))
     return new HearsayError('ERR_BUSY', `too many writes wait for a backup of ${subject}: retry later`)
   if (growth <= 0) return undefined
   if (shard.bytes + growth > MAX_SHARD_BYTES)
@@ -48,6 +48,10 @@ export function checkRoom(
     'ERR_STORE_FULL',
     `${subject} has reached its limit on memory on ${full.name}: ${FULL_ADVICE}`,
   )
+}
+
+function isFarBehind({ backlog }: LocalShard['backups'][number]): boolean {
+  return backlog > MAX_BACKLOG
 }
 
 /** Returns the keys to evict so that a shard stays within its size limit when `key` gets a value of `length` bytes. */

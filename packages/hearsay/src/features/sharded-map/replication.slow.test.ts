@@ -16,7 +16,7 @@ import { Primary } from './protocol/primary.ts'
 import { writeRecord } from './protocol/records.ts'
 import { Replication } from './protocol/replication.ts'
 import type { Participant } from './protocol/link.ts'
-import type { Shard } from './protocol/shard-table.ts'
+import type { Shard } from './protocol/shard.ts'
 import { shardOf } from './protocol/shards.ts'
 import { View } from './protocol/view.ts'
 import { WAIT } from './protocol/work.ts'
@@ -584,7 +584,7 @@ describe('the copies of a sharded map', () => {
     await all((key) => b.map.set(key, 'new'))
     await net.advance(5000)
     const onReply = vi.fn()
-    for (const [member, request] of delayed) connections.send(member, request, false, { onReply })
+    for (const [member, map, request] of delayed) connections.send(member, map, request, false, { onReply })
     await net.advance(1000)
     expect([onReply.mock.calls.length > 0, await net.settle(valuesOn(b))]).toEqual([true, new Set(['new'])])
   })

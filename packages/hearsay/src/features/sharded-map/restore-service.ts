@@ -92,7 +92,7 @@ class Restorer {
     if (isDryRun) return outcome
     this.#service.assertStorable(shard)
     context.run(() => {
-      shards.write(shard, { ...stamp, kind: 'write', entries: [[key, entry]] })
+      shards.write(shard, { ...stamp, kind: 'write', entries: [{ key, entry }] })
       if (entry?.isTombstone === true) shards.eviction.limitTombstones(shards.account.maxTombstones, 0)
     })
     return outcome

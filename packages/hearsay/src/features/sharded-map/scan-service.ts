@@ -125,9 +125,10 @@ class PageBuilder {
     this.#count += matches.length
     shards.eviction.limitTombstones(shards.account.maxTombstones, matches.length)
     const stamp = shards.nextStamp(shard)
-    const entries = matches.map(
-      ([key, entry]) => [key, afterDeletion(entry, 'cleared', stamp.version, this.#now)] as const,
-    )
+    const entries = matches.map(([key, entry]) => ({
+      key,
+      entry: afterDeletion(entry, 'cleared', stamp.version, this.#now),
+    }))
     this.deletions.push(new Promise((resolve) => shards.write(shard, { ...stamp, kind: 'clear', entries }, resolve)))
   }
 

@@ -1,6 +1,5 @@
 import {
   badOption,
-  ByteReader,
   checkOptions,
   checkValue,
   choices,
@@ -12,7 +11,6 @@ import {
   type Rule,
   type Rules,
   SIGNAL,
-  Slab,
 } from 'hearsay-common'
 import type { ReadyCheck, WaitOptions } from 'hearsay-common/io'
 import type { LeaveOptions, UnconfirmedState } from '../../node/leave.ts'
@@ -32,29 +30,21 @@ import type {
   ShardedMapScanOptions,
   ShardedMapSetOptions,
 } from './api.ts'
-import { type CallOptions, MAX_TIMEOUT_MS, MapClient } from './client.ts'
+import { MAX_TIMEOUT_MS, MapClient } from './client.ts'
 import type { Connections } from './connections.ts'
-import { readSum, type Sum } from './count.ts'
+import { decodeSum, type Sum } from './count.ts'
 import { type CountLimits, Counters } from './counters.ts'
 import type { Holder } from './holder.ts'
 import { type MapAccess, restoreMapBackup, writeMapBackup } from './map-backup.ts'
 import type { MapService } from './map-service.ts'
 import { tooLarge } from './memory.ts'
-import type { Pieces } from './protocol/rope.ts'
 import { MAX_COPIED_BYTES } from './protocol/entry.ts'
 import type { Label } from './protocol/label.ts'
+import { type Packed, pack } from './protocol/packed.ts'
+import type { Found } from './reply.ts'
+import type { CallOptions } from './request.ts'
 import { SCAN_RETRY_MS, type ScannedEntry, type ScanOptions, type ScanPage, type ScanRoute, scanPages } from './scan.ts'
-import {
-  CONDITIONS,
-  isYes,
-  MAX_TTL_MS,
-  OPERATIONS,
-  type Operation,
-  operationOf,
-  plain,
-  readResponse,
-  SCANS,
-} from './wire.ts'
+import { CONDITIONS, MAX_TTL_MS, OPERATIONS, type Operation, operationOf, plain, SCANS } from './wire.ts'
 
 /** The most keys of one `getMany()`, which starts all of its reads at once. */
 const MAX_MANY = 100_000
@@ -62,8 +52,8 @@ const GET = plain(OPERATIONS.get)
 const PEEK = plain(OPERATIONS.peek)
 const USE = plain(OPERATIONS.use)
 const NO_OPTIONS = {}
-const SLAB = new Slab()
 const TTL: Rule = [numbers(1, MAX_TTL_MS), choices(Infinity)]
+const AMOUNT: Rule = { expected: 'a finite number', test: Number.isFinite }
 const VERSION = integers(CONDITIONS.notDestroyed + 1)
 const WAIT: Rules<RequestOptions> = { signal: SIGNAL, timeoutMs: numbers(1, MAX_TIMEOUT_MS) }
 /** The rules for the options of a map's methods. */
@@ -91,7 +81,10 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     this.service = service
     this.#client = new MapClient(holder, service, connections, graceOf(context.settings.swim))
     this.#counters = new Counters(holder, this.#client, service)
-    holder.beforeHandOver = (limits) => (this.#counters.hasDifferences ? this.flush(limits) : undefined)
+    holder.beforeHandOver = (limits) => {
+      this.#client.sendAll()
+      return this.#counters.hasDifferences ? this.flush(limits) : undefined
+    }
     holder.onRefusing = () => context.host.afterCallback(() => holder.context.isRefusing() && this.#client.refuseAll())
     holder.on('loss', (loss) => this.dispatch('loss', loss))
     printBriefly(this)
@@ -119,9 +112,13 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     return (await this.#client.readMany(keys, GET, options)).map(this.#readValue)
   }
 
-  async set(key: string, value: T, options: ShardedMapSetOptions = NO_OPTIONS): Promise<boolean> {
-    this.#check(key, options, RULES.set)
-    return isYes(await this.#write(key, OPERATIONS.set, options, this.encode(value)))
+  set(key: string, value: T, options: ShardedMapSetOptions = NO_OPTIONS): Promise<boolean> {
+    try {
+      this.#check(key, options, RULES.set)
+      return this.#write(key, OPERATIONS.set, options, this.encode(value))
+    } catch (error) {
+      return Promise.reject(error) // an `async` method would cost a second promise
+    }
   }
 
   async delete(
@@ -129,7 +126,7 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     options: RequestOptions & { readonly if?: number | undefined } = NO_OPTIONS,
   ): Promise<boolean> {
     this.#check(key, options, RULES.change)
-    return isYes(await this.#write(key, OPERATIONS.delete, options))
+    return await this.#write(key, OPERATIONS.delete, options)
   }
 
   async expire(
@@ -138,7 +135,7 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     options: RequestOptions & { readonly if?: number | undefined } = NO_OPTIONS,
   ): Promise<boolean> {
     this.#check(key, options, RULES.change)
-    return isYes(await this.#write(key, OPERATIONS.expire, { ...options, ttlMs: checkValue('ttlMs', ttlMs, TTL) }))
+    return await this.#write(key, OPERATIONS.expire, { ...options, ttlMs: checkValue('ttlMs', ttlMs, TTL) })
   }
 
   async increment(
@@ -147,8 +144,10 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     options: Omit<ShardedMapSetOptions, 'if'> = NO_OPTIONS,
   ): Promise<Omit<ShardedMapEntry<number>, 'version'>> {
     this.#check(key, options, RULES.increment)
-    checkValue('amount', amount, { expected: 'a finite number', test: Number.isFinite })
-    const { value, ttlMs } = readSum(new ByteReader(await this.#write(key, OPERATIONS.increment, options, amount)))
+    checkValue('amount', amount, AMOUNT)
+    const { value, ttlMs } = decodeSum(
+      await this.#client.add(key, operationOf(OPERATIONS.increment, options, amount), options),
+    )
     return { value, ttlMs }
   }
 
@@ -163,8 +162,7 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
   ): Promise<(ShardedMapEntry<T> & { readonly isFirstUse: boolean; readonly label: Label }) | undefined> {
     this.assertOpen()
     const running = this.#client.read(key, isUse ? USE : PEEK, options)
-    const response = 'then' in running ? await running : running
-    const entry = readResponse(response)
+    const entry = running instanceof Promise ? await running : running
     if (entry === undefined) return undefined
     const { value, version, ttlMs, label, uses } = entry
     return { value: this.service.decode(value) as T, version, ttlMs, label, isFirstUse: isUse && uses === 0 }
@@ -173,7 +171,7 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
   /** @internal Runs a write on a valid key, and resolves with whether its condition has held. */
   async change(key: string, operation: Operation, options: CallOptions): Promise<boolean> {
     this.assertOpen()
-    return isYes(await this.#client.run(key, operation, options))
+    return await this.#client.write(key, operation, options)
   }
 
   /** @internal See {@link Counters.run}. */
@@ -182,11 +180,11 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
   }
 
   /** @internal @throws {HearsayError} */
-  encode(value: T): Uint8Array {
+  encode(value: T): Packed {
     if (value === undefined) throw badOption('the value is undefined: call delete() to remove a key')
     const bytes = encodeForCopy(this.service.codec, value)
     if (bytes.length > MAX_COPIED_BYTES) throw tooLarge(bytes.length)
-    return SLAB.copy(bytes) // also because a codec may return the caller's own buffer
+    return pack(bytes) // also because a codec may return the caller's own buffer
   }
 
   /** @internal Waits for some work, but resolves after a time even if the work goes on. */
@@ -224,6 +222,11 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     if (!(await this.#client.flush(limits))) return
     this.#counters.sync()
     await this.#client.flush(limits)
+  }
+
+  /** @internal Sends the operations that have been started, because the node is closing. */
+  onClosing(): void {
+    this.#client.sendAll()
   }
 
   /** @internal Fails the operations that are still waiting. */
@@ -298,26 +301,19 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     if (options !== NO_OPTIONS) checkOptions(options, rules)
   }
 
-  async #read<R>(key: string, options: RequestOptions, read: (response: Pieces) => R): Promise<R> {
+  async #read<R>(key: string, options: RequestOptions, convert: (found: Found | undefined) => R): Promise<R> {
     this.#check(key, options, WAIT)
-    const response = this.#client.read(key, GET, options)
-    return read('then' in response ? await response : response)
+    const found = this.#client.read(key, GET, options)
+    return convert(found instanceof Promise ? await found : found)
   }
 
-  readonly #readEntry = (response: Pieces): ShardedMapEntry<T> | undefined => {
-    const entry = readResponse(response)
-    return entry && { value: this.service.decode(entry.value) as T, version: entry.version, ttlMs: entry.ttlMs }
-  }
+  readonly #readEntry = (found: Found | undefined): ShardedMapEntry<T> | undefined =>
+    found && { value: this.service.decode(found.value) as T, version: found.version, ttlMs: found.ttlMs }
 
-  readonly #readValue = (response: Pieces): T | undefined => this.#readEntry(response)?.value
+  readonly #readValue = (found: Found | undefined): T | undefined => found && (this.service.decode(found.value) as T)
 
-  #write(
-    key: string,
-    type: number,
-    options: ShardedMapSetOptions,
-    argument?: Uint8Array | number,
-  ): Promise<Uint8Array> {
-    return this.#client.run(key, operationOf(type, options, argument), options)
+  #write(key: string, type: number, options: ShardedMapSetOptions, value?: Packed): Promise<boolean> {
+    return this.#client.write(key, operationOf(type, options, value), options)
   }
 
   async *#pages(kind: number, options: ScanOptions): AsyncGenerator<ScanPage, void> {

@@ -1,19 +1,9 @@
-import { ByteReader, type ByteWriter, HearsayError, type HearsayErrorCode } from 'hearsay-common'
-import { writerFor } from '../ring/index.ts'
+import type { ByteReader, ByteWriter } from 'hearsay-common'
 import type { ShardedMapSetOptions } from './api.ts'
-import type { Reply } from './protocol/requests.ts'
-import { join, type Pieces, Rope } from './protocol/rope.ts'
 import { readFlag, writeFlag } from './protocol/change.ts'
-import { type Entry, MAX_COPIED_BYTES } from './protocol/entry.ts'
-import {
-  type EntryClass,
-  isTombstone,
-  type Label,
-  readClass,
-  readLabel,
-  writeClass,
-  writeLabel,
-} from './protocol/label.ts'
+import { MAX_COPIED_BYTES } from './protocol/entry.ts'
+import { type EntryClass, isTombstone, readClass, writeClass } from './protocol/label.ts'
+import { type Packed, readPacked, writePacked } from './protocol/packed.ts'
 
 /** The rpc method that asks an owner for one page of its shards. */
 export const SCAN_METHOD = 'hearsay.map.scan.2'
@@ -49,29 +39,9 @@ export const SCANS = { keys: 0, entries: 1, size: 2, clear: 3, backup: 4 } as co
 export const CONDITIONS = { always: 0, absent: 1, present: 2, notDestroyed: 3 } as const
 /** The kinds of `count` operation. The kind is sent in the operation's `condition` field. */
 export const COUNTS = { read: 0, add: 1, refund: 2, block: 3, set: 4, reset: 5 } as const
-/**
- * The statuses of a reply. `retry` means that the request has not run, and `interrupted` that it may have run. The
- * client resends the request in both cases. `superseded` means that the owner has seen a higher sequence number in the
- * request's slot.
- */
-export const STATUSES = { served: 0, retry: 1, interrupted: 2, failed: 3, superseded: 4 } as const
 
 /** The most operations in one request. */
 export const MAX_BATCH = 1024
-/**
- * The error codes with which a single operation can fail. An encoded outcome starts with 0 for success, or else with
- * the error's index in this list plus 1.
- */
-const ERRORS: readonly HearsayErrorCode[] = [
-  'ERR_BAD_OPTION',
-  'ERR_TOO_LARGE',
-  'ERR_STORE_FULL',
-  'ERR_BUSY',
-  'ERR_UNDECODABLE',
-  'ERR_NOT_PLAIN',
-  'ERR_UNAVAILABLE',
-  'ERR_FILE',
-]
 
 /** An empty response. */
 export const NOTHING: Uint8Array = new Uint8Array(0)
@@ -95,7 +65,7 @@ export interface Operation {
    * For a write of a value, the encoded value. For `increment` and `count`, the amount. For `renew`, a threshold in
    * milliseconds: the key is renewed only if its remaining TTL is lower.
    */
-  readonly argument?: Uint8Array | number | undefined
+  readonly argument?: Packed | number | undefined
   /** For `set`, the class of the entry. Default: `own`. For a deletion, `cleared` if it is a part of a `clear()`. */
   readonly class?: EntryClass | undefined
   /** For `set` of a session: its generation. By default, the owner keeps the current one, or starts one after a logout. */
@@ -139,10 +109,13 @@ export interface Batch {
   readonly isRetry: boolean
 }
 
-/** The reply to a request that this member cannot serve at the moment. */
-export const RETRY: Reply = { status: STATUSES.retry, body: NOTHING }
-/** The reply to a request whose outcome is unknown. */
-export const INTERRUPTED: Reply = { status: STATUSES.interrupted, body: NOTHING }
+/** The request for each type of read. */
+const READS: readonly Batch[] = [OPERATIONS.get, OPERATIONS.peek, OPERATIONS.use].map((type) => ({
+  slot: 0,
+  sequence: 0,
+  operations: [plain(type)],
+  isRetry: false,
+}))
 
 /** Returns an operation without a condition, a TTL or an argument. */
 export function plain(type: number): Operation {
@@ -150,7 +123,7 @@ export function plain(type: number): Operation {
 }
 
 /** Returns the operation for a method of the map. */
-export function operationOf(type: number, options: ShardedMapSetOptions, argument?: Uint8Array | number): Operation {
+export function operationOf(type: number, options: ShardedMapSetOptions, argument?: Packed | number): Operation {
   const { if: wanted = 'always', ttlMs = Number.POSITIVE_INFINITY } = options
   return { type, condition: typeof wanted === 'number' ? wanted : CONDITIONS[wanted], ttlMs, argument }
 }
@@ -170,26 +143,37 @@ export function isLazy({ type, condition }: Operation): boolean {
   return type === OPERATIONS.invalidate || (type === OPERATIONS.count && condition < COUNTS.set)
 }
 
-/** Encodes a request. */
-export function writeBatch<Writer extends ByteWriter>(writer: Writer, batch: Batch): Writer {
-  const { slot, sequence, operations, isRetry } = batch
-  writer.integer(sequence)
-  if (sequence === 0) writer.integer(operations[0]?.type ?? 0)
-  else for (const number of [slot, Number(isRetry), operations.length]) writer.integer(number)
-  if (sequence > 0) for (const operation of operations) writeOperation(writer, operation)
-  return writer
+/** Returns the length of the value that an operation writes, if any. */
+export function valueLengthOf({ argument }: Operation): number {
+  return typeof argument === 'number' ? 0 : (argument?.length ?? 0)
+}
+
+/** Returns the length of all values in a request. */
+export function valueBytesOf({ operations }: Batch): number {
+  let bytes = 0
+  for (const operation of operations) bytes += valueLengthOf(operation)
+  return bytes
+}
+
+/** The inverse of {@link readBatch}. */
+export function writeBatch(into: ByteWriter, { slot, sequence, operations, isRetry }: Batch): void {
+  into.integer(sequence)
+  if (sequence === 0) return into.integer(operations[0]?.type ?? 0)
+  into.integer(slot)
+  writeFlag(into, isRetry)
+  into.integer(operations.length)
+  for (const operation of operations) writeOperation(into, operation)
 }
 
 /** @throws {DecodeError} */
 export function readBatch(from: ByteReader): Batch {
   const sequence = from.integer('a sequence number')
-  if (sequence === 0)
-    return { slot: 0, sequence, operations: [plain(from.integer('a read', 0, OPERATIONS.use))], isRetry: false }
+  if (sequence === 0) return READS[from.integer('a read', 0, OPERATIONS.use)] as Batch
   const slot = from.integer('a slot')
-  const isRetry = from.integer('a flag', 0, 1) === 1
-  const operations: Operation[] = []
-  for (let left = from.integer('the number of operations', 0, MAX_BATCH); left > 0; left--)
-    operations.push(readOperation(from))
+  const isRetry = readFlag(from)
+  const count = from.integer('the number of operations', 0, MAX_BATCH)
+  const operations = count === 0 ? [] : [readOperation(from)] // `push()` would reserve room for 17
+  while (operations.length < count) operations.push(readOperation(from))
   if (operations[0] !== undefined && isRead(operations[0])) from.fail('only a write has a sequence number')
   return { slot, sequence, operations, isRetry }
 }
@@ -200,7 +184,7 @@ function writeOperation(into: ByteWriter, operation: Operation): void {
   into.integer(condition)
   writeTtl(into, ttlMs)
   if (type >= OPERATIONS.renew) into.double((argument as number | undefined) ?? 0)
-  else if (argument !== undefined) into.bytes(argument as Uint8Array)
+  else if (argument !== undefined) writePacked(into, argument as Packed)
   if (hasClass(type)) {
     writeClass(into, operation.class ?? 'own')
     writeOptional(into, operation.generation)
@@ -222,7 +206,7 @@ function readOperation(from: ByteReader): Operation {
   const condition = from.integer('a condition', 0, type === OPERATIONS.count ? COUNTS.reset : undefined)
   const ttlMs = readTtl(from)
   const hasValue = type === OPERATIONS.set
-  const value = hasValue ? from.raw('a value', from.integer('a length', 0, MAX_COPIED_BYTES)) : undefined
+  const value = hasValue ? readPacked(from, MAX_COPIED_BYTES) : undefined
   const argument = type >= OPERATIONS.renew ? from.double('an amount') : value
   if (hasClass(type)) {
     const entryClass = readClass(from)
@@ -254,76 +238,6 @@ function readOptional(from: ByteReader): number | undefined {
   return readFlag(from) ? from.integer('a number') : undefined
 }
 
-/** The response to a read of a key that has a value. */
-export interface ReadResponse {
-  readonly value: Uint8Array
-  readonly version: number
-  readonly ttlMs: number
-  readonly label: Label
-  readonly uses: number
-}
-
-/** The inverse of {@link readResponse}. A large value is the second piece. */
-export function encodeResponse(entry: Entry | undefined, now: number): Pieces {
-  if (entry === undefined || entry.isTombstone) return NOTHING
-  const writer = new Rope()
-  writeLabel(writer, entry.label)
-  writer.integer(entry.uses)
-  writer.integer(entry.version)
-  writeTtl(writer, entry.expiresAt - now)
-  entry.writeValue(writer)
-  return writer.toPieces()
-}
-
-/** Returns undefined if the key has no value. @throws {DecodeError} */
-export function readResponse(response: Pieces): ReadResponse | undefined {
-  const head = response instanceof Uint8Array ? response : (response[0] as Uint8Array)
-  if (head.length === 0) return undefined
-  const from = new ByteReader(head)
-  const label = readLabel(from)
-  const uses = from.integer('the number of uses')
-  const version = from.integer('a version')
-  const ttlMs = readTtl(from)
-  const value = head === response ? from.raw('a value', head.length - from.offset) : (response[1] as Uint8Array)
-  return { value, version, ttlMs, label, uses }
-}
-
-/** Writes the response to one operation, or its error. */
-export function writeOutcome(into: ByteWriter, outcome: Uint8Array | Error): void {
-  if (outcome instanceof Error) {
-    into.byte(1 + Math.max(0, ERRORS.indexOf((outcome as HearsayError).code)))
-    return into.text(outcome.message.slice(0, 1000))
-  }
-  into.byte(0)
-  into.bytes(outcome)
-}
-
-/** Returns the reply to a request that has failed as a whole. */
-export function failure(error: Error): Reply {
-  const writer = writerFor()
-  writeOutcome(writer, error)
-  return { status: STATUSES.failed, body: writer.toBytes() }
-}
-
-/**
- * Reads the outcomes of a request's operations. There is at least one. Operations without an outcome have not run.
- * @throws {DecodeError}
- */
-export function readOutcomes({ status, body }: Reply, { sequence, operations }: Batch): (Uint8Array | Error)[] {
-  if (sequence === 0 && status === STATUSES.served) return [join(body)]
-  const from = new ByteReader(join(body))
-  const outcomes = []
-  do {
-    const code = ERRORS[from.integer('an outcome', Number(status === STATUSES.failed), ERRORS.length) - 1]
-    outcomes.push(
-      code
-        ? new HearsayError(code, from.text('a message').slice(0, 1000))
-        : from.raw('a response', from.integer('a length')),
-    )
-  } while (!from.isAtEnd && outcomes.length < operations.length)
-  return outcomes
-}
-
 /** Writes a time that is above 0, or infinite. */
 export function writeTtl(into: ByteWriter, ttlMs: number): void {
   into.integer(ttlMs === Number.POSITIVE_INFINITY ? 0 : roundTtl(ttlMs))
@@ -340,9 +254,4 @@ export function roundTtl(ttlMs: number): number {
 /** @throws {DecodeError} */
 export function readTtl(from: ByteReader): number {
   return from.integer('a TTL', 0, MAX_TTL_MS + 1) || Number.POSITIVE_INFINITY
-}
-
-/** Reads the response to a conditional write. */
-export function isYes(response: Uint8Array): boolean {
-  return response[0] === 1
 }

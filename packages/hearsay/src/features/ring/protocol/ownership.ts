@@ -332,10 +332,13 @@ export class Ownership implements ShardOwnership {
   }
 
   /** Returns whether this node may serve a shard now. */
-  serves(shard: number): boolean {
-    if (!this.isOwner(shard) || this.#holders.some(({ held }) => held.has(shard))) return false
-    if (!this.isInTerm) return false
-    if (this.#isConfirmed) return true
+  serves(shard: number, isInTerm?: boolean): boolean {
+    if (!this.isOwner(shard)) return false
+    for (const { held } of this.#holders) if (held.has(shard)) return false
+    return (isInTerm ?? this.isInTerm) && (this.#isConfirmed || this.#hasAlwaysOwned(shard))
+  }
+
+  #hasAlwaysOwned(shard: number): boolean {
     if (this.#history === undefined || this.#history.held.some((held) => held.has(shard))) return false
     const { own, rivals } = this.#history
     return own.every((self) => self.weight > 0 && rivals.every((r) => outranks(self, r, shard)))

@@ -5,6 +5,7 @@ import type { StoredRecord } from '../protocol/disk.ts'
 import { Entry, MAX_COPIED_BYTES, readKey } from '../protocol/entry.ts'
 import { labelOf } from '../protocol/label.ts'
 import { Lineage } from '../protocol/lineage.ts'
+import { unpack } from '../protocol/packed.ts'
 import { ShardCopy } from '../protocol/shard-copy.ts'
 import { labelOlder, OLDER_USES } from './labels.ts'
 
@@ -48,7 +49,7 @@ function readSnapshot(record: StoredRecord, codec: Codec<unknown>): ShardCopy {
   }
   const results = Array.from({ length: from.count('results') }, () => readResult(from))
   const removals = results.find(({ slot, sequence }) => slot === REMOVALS_SLOT && sequence === version)
-  const hasRemoved = hasTombstone || removals === undefined || removals.response.some((byte) => byte !== 0)
+  const hasRemoved = hasTombstone || removals === undefined || unpack(removals.response).some((byte) => byte !== 0)
   const fields = { view, writer, version, origin, hasRemoved, hasForgottenChange: false }
   const lineage = Lineage.of(owners, view, 0)
   return ShardCopy.of({ ...fields, lineage, results: results.filter(({ slot }) => slot !== REMOVALS_SLOT) }, entries)
@@ -64,7 +65,10 @@ function readChange(record: StoredRecord, codec: Codec<unknown>): Change {
   const { from, clock } = record
   readDot(from, clock) // the change before it
   const stamp = readStamp(from, clock)
-  const entries = Array.from({ length: from.count('entries') }, () => readEntry(record, stamp.version, codec))
+  const entries = Array.from({ length: from.count('entries') }, () => {
+    const [key, entry] = readEntry(record, stamp.version, codec)
+    return { key, entry }
+  })
   const result = readFlag(from) ? readResult(from) : undefined
   return { ...stamp, kind: entries.length === 0 && result === undefined ? 'mark' : 'write', entries, result }
 }

@@ -67,7 +67,7 @@ export class Account {
   }
 
   get maxTombstones(): number {
-    const others = this.#others(this.#sharing, ({ tombstones }) => TOMBSTONES.perBytes * tombstones)
+    const others = this.#others(this.#sharing(), ({ tombstones }) => TOMBSTONES.perBytes * tombstones)
     const share = Math.min(this.maxBytes, this.#owner.maxBytes ?? fairShare(this.#owner.budgetBytes(), others))
     return Math.min(TOMBSTONES.max, share / TOMBSTONES.perBytes)
   }
@@ -79,7 +79,7 @@ export class Account {
   get usedBytes(): number {
     const usedBy = (account: Account): number => account.#table.bytes - account.bytesOf('spare')
     if (this.#owner.maxBytes !== undefined) return usedBy(this)
-    const shared = this.#sharing.reduce((sum, account) => sum + usedBy(account), 0)
+    const shared = this.#sharing().reduce((sum, account) => sum + usedBy(account), 0)
     return Math.max(usedBy(this), Math.round((shared * this.maxBytes) / this.#owner.budgetBytes()))
   }
 
@@ -88,7 +88,7 @@ export class Account {
     return this.#table.bytes + TOMBSTONE_BYTES * this.#table.tombstones
   }
 
-  get #sharing(): Account[] {
+  #sharing(): Account[] {
     return [...this.#all].filter((account) => account.#owner.maxBytes === undefined)
   }
 
@@ -118,7 +118,7 @@ export class Account {
   limitOf(pool: Pool): number {
     const ownLimit = this.#limitAmong([this], this.maxBytes, pool)
     if (this.#owner.maxBytes !== undefined) return ownLimit
-    const sharing = this.#sharing
+    const sharing = this.#sharing()
     const budget = this.#owner.budgetBytes()
     const limit = Math.min(ownLimit, this.#limitAmong(sharing, budget, pool))
     if (pool !== 'kept') return limit
@@ -141,7 +141,7 @@ export class Account {
   /** Passes the memory that this map has added on to the other maps, if they no longer fit beside it. */
   press(growth: number): void {
     if (this.#owner.maxBytes !== undefined || this.fits()) return
-    for (const other of this.#sharing) if (other !== this && other.#table.hasEvictable) other.#onPressure(growth)
+    for (const other of this.#sharing()) if (other !== this && other.#table.hasEvictable) other.#onPressure(growth)
   }
 
   close(): void {

@@ -1,5 +1,6 @@
 import type { ByteReader, ByteWriter } from 'hearsay-common'
 import { type Clock, type Entry, readEntry, readKey, writeEntry } from './entry.ts'
+import { writePacked } from './packed.ts'
 
 /** The latest time at which a map's clock starts, in microseconds since the Unix epoch. It is in the year 2096. */
 export const MAX_TIME_US = 4e15
@@ -44,7 +45,8 @@ export interface Stamp extends Dot {
 export interface Result {
   readonly slot: number
   readonly sequence: number
-  readonly response: Uint8Array
+  /** It has one character per byte. */
+  readonly response: string
 }
 
 /** The highest known sequence number in a client's slot, and for how long it is kept. */
@@ -52,11 +54,18 @@ export interface SlotState extends Omit<Result, 'response'> {
   readonly ttlMs: number
 }
 
+/** What a change does to one key. */
+export interface KeyChange {
+  readonly key: string
+  /** Undefined if the change removes the key. */
+  readonly entry: Entry | undefined
+}
+
 /** One atomic change of a shard. */
 export interface Change extends Stamp {
   readonly kind: (typeof CHANGE_KINDS)[number]
-  /** An undefined entry removes its key. No entry has a higher version than the change. */
-  readonly entries: readonly (readonly [key: string, entry: Entry | undefined])[]
+  /** No entry has a higher version than the change. */
+  readonly entries: readonly KeyChange[]
   readonly result?: Result | undefined
   /** Only in a shard's first change: see `Lineage.startsAfter`. */
   readonly startsAfter?: number | undefined
@@ -104,7 +113,7 @@ export function writeChange(into: ByteWriter, change: Change, now: number): void
   into.integer(CHANGE_KINDS.indexOf(change.kind))
   into.integer(change.startsAfter ?? 0)
   into.integer(change.entries.length)
-  for (const [key, entry] of change.entries) {
+  for (const { key, entry } of change.entries) {
     into.text(key)
     writeFlag(into, entry !== undefined)
     if (entry !== undefined) writeEntry(into, entry, change.version, now)
@@ -118,31 +127,35 @@ export function readChange(from: ByteReader, clock: Clock): Change {
   const { view, writer, version } = readStamp(from, clock)
   const kind = CHANGE_KINDS[from.integer('a kind of change', 0, CHANGE_KINDS.length - 1)] as Change['kind']
   const startsAfter = from.integer('a view number', 0, clock.maxView)
-  const entries: [string, Entry | undefined][] = []
-  for (let left = from.integer('the number of entries', 0, MAX_ENTRIES); left > 0; left--)
-    entries.push([readKey(from), readFlag(from) ? readEntry(from, version, clock) : undefined])
+  const count = from.integer('the number of entries', 0, MAX_ENTRIES)
+  const entries = count === 0 ? [] : [readKeyChange(from, version, clock)] // `push()` would reserve room for 17
+  while (entries.length < count) entries.push(readKeyChange(from, version, clock))
   const result = readFlag(from) ? readResult(from) : undefined
   return { view, writer, version, kind, entries, result, startsAfter }
+}
+
+function readKeyChange(from: ByteReader, maxVersion: number, clock: Clock): KeyChange {
+  return { key: readKey(from), entry: readFlag(from) ? readEntry(from, maxVersion, clock) : undefined }
 }
 
 /** The inverse of {@link readResult}. */
 export function writeResult(into: ByteWriter, { slot, sequence, response }: Result): void {
   into.integer(slot)
   into.integer(sequence)
-  into.bytes(response)
+  writePacked(into, response)
 }
 
 /** @throws {DecodeError} */
 export function readResult(from: ByteReader): Result {
   const slot = from.integer('a slot')
   const sequence = from.integer('a sequence number')
-  const response = from.copy('a result', from.integer('the length of a result', 0, MAX_RESULT_BYTES))
+  const response = from.latin1('a result', from.integer('the length of a result', 0, MAX_RESULT_BYTES))
   return { slot, sequence, response }
 }
 
 /** The inverse of {@link readFlag}. */
 export function writeFlag(into: ByteWriter, flag: boolean): void {
-  into.integer(Number(flag))
+  into.byte(flag ? 1 : 0)
 }
 
 /** @throws {DecodeError} */

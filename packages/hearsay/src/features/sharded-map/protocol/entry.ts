@@ -1,5 +1,6 @@
-import { type ByteReader, type ByteWriter, decodeLatin1, writeLatin1 } from 'hearsay-common'
+import { type ByteReader, type ByteWriter, decodeLatin1 } from 'hearsay-common'
 import { isSession, isTombstone, type Label, readLabel, writeLabel } from './label.ts'
+import { MAX_PACKED_BYTES, type Packed, readPacked, unpack, writePacked } from './packed.ts'
 
 /** The largest value that a copy holds, in bytes. */
 export const MAX_COPIED_BYTES: number = 1024 * 1024
@@ -13,8 +14,6 @@ export const INDEX_BYTES = 550
 const ENTRY_BYTES = 200
 /** The approximate memory of an import's mark, besides its key. */
 const MARK_BYTES = 140
-/** Values up to this size are kept as strings, which need a third of the memory of a small `Uint8Array`. */
-const MAX_PACKED_BYTES = 2048
 /** A value keeps its message's buffer alive only if it fills this much of it. */
 const MIN_KEPT_SHARE = 15 / 16
 const MAX_TTL_MS = 1e15
@@ -57,26 +56,24 @@ export class Entry {
   uses: number
   /** When the entry was last written or read, on this member's monotonic clock. */
   usedAt: number
-  readonly #value: string | Uint8Array | undefined
+  /** Undefined for a tombstone. */
+  readonly packed: Packed | undefined
 
   /**
    * @param value - Undefined exactly if the label is that of a tombstone.
    * @param isStable - Whether `value` never changes. It is then not copied, unless it is a small part of its buffer.
    */
-  constructor(fields: EntryFields, value: Uint8Array | undefined, isStable = false) {
+  constructor(fields: EntryFields, value: Packed | undefined, isStable = false) {
     this.version = fields.version
     this.expiresAt = fields.expiresAt
     this.label = fields.label
     this.uses = fields.uses
     this.usedAt = this.segment === SEGMENTS.kept ? 0 : fields.usedAt // V8 stores 0 without an allocation
-    if (value === undefined) this.#value = value
-    else if (value.length <= MAX_PACKED_BYTES) this.#value = decodeLatin1(value)
-    else
-      this.#value = isStable && value.length > MIN_KEPT_SHARE * value.buffer.byteLength ? value : new Uint8Array(value)
+    this.packed = typeof value === 'object' ? retained(value, isStable) : value
   }
 
   get isTombstone(): boolean {
-    return this.#value === undefined
+    return this.packed === undefined
   }
 
   get segment(): Segment {
@@ -109,29 +106,31 @@ export class Entry {
 
   /** The length of the value, in bytes. */
   get length(): number {
-    return this.#value?.length ?? 0
+    return this.packed?.length ?? 0
   }
 
   /** The value, which must not be modified. Undefined for a tombstone. */
   get value(): Uint8Array | undefined {
-    const packed = this.#value
-    if (typeof packed !== 'string') return packed
-    const bytes = new Uint8Array(packed.length)
-    writeLatin1(packed, bytes, 0)
-    return bytes
+    return this.packed === undefined ? undefined : unpack(this.packed)
   }
 
   /** Returns an entry with the same value, and some other fields. */
   with(fields: Partial<EntryFields>): Entry {
     const { version, expiresAt, label, uses, usedAt } = this
-    return new Entry({ version, expiresAt, label, uses, usedAt, ...fields }, this.value, true)
+    return new Entry({ version, expiresAt, label, uses, usedAt, ...fields }, this.packed, true)
   }
 
   /** Writes the value, without its length. */
   writeValue(into: ByteWriter): void {
-    if (typeof this.#value === 'string') into.latin1(this.#value)
-    else if (this.#value) into.raw(this.#value)
+    if (typeof this.packed === 'string') into.latin1(this.packed)
+    else if (this.packed) into.raw(this.packed)
   }
+}
+
+/** Returns the form in which an entry keeps a value. */
+function retained(value: Uint8Array, isStable: boolean): Packed {
+  if (value.length <= MAX_PACKED_BYTES) return decodeLatin1(value)
+  return isStable && value.length > MIN_KEPT_SHARE * value.buffer.byteLength ? value : new Uint8Array(value)
 }
 
 /**
@@ -180,9 +179,7 @@ export function writeEntry(into: ByteWriter, entry: Entry, maxVersion: number, n
   into.integer(ttlMs < MAX_TTL_MS ? 1 + Math.max(0, Math.ceil(ttlMs)) : 0)
   into.integer(entry.uses)
   into.integer(entry.segment === SEGMENTS.kept ? 0 : Math.max(0, Math.floor(now - entry.usedAt)))
-  if (entry.isTombstone) return
-  into.integer(entry.length)
-  entry.writeValue(into)
+  if (entry.packed !== undefined) writePacked(into, entry.packed)
 }
 
 /** @throws {DecodeError} */
@@ -193,8 +190,6 @@ export function readEntry(from: ByteReader, maxVersion: number, { now, ownsInput
   const expiresAt = ttl === 0 ? Number.POSITIVE_INFINITY : now + ttl - 1
   const uses = from.integer('the number of uses', 0, MAX_USES)
   const usedAt = now - from.integer('an idle time')
-  const value = isTombstone(label.class)
-    ? undefined
-    : from.raw('a value', from.integer('the length of a value', 0, MAX_COPIED_BYTES))
+  const value = isTombstone(label.class) ? undefined : readPacked(from, MAX_COPIED_BYTES)
   return new Entry({ version, expiresAt, label, uses, usedAt }, value, ownsInput)
 }

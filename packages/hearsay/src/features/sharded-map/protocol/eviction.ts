@@ -4,7 +4,8 @@ import { type Entry, SEGMENTS, type Segment, sizeOf, withIndex } from './entry.t
 import { inEvictionOrder, OVERSIZED, type Ranked } from './eviction-order.ts'
 import type { Link } from './link.ts'
 import type { Victim } from './records.ts'
-import type { Shard, ShardTable } from './shard-table.ts'
+import type { Shard } from './shard.ts'
+import type { ShardTable } from './shard-table.ts'
 import { SHARD_COUNT } from './shards.ts'
 import { TUNING, type Work } from './work.ts'
 

@@ -2,7 +2,7 @@ import { Fifo } from 'hearsay-common'
 import type { PeerId } from '../../../core/env.ts'
 import { BATCH_KINDS, type BatchHeader } from './protocol.ts'
 import { type LinkRecord, type Offer, type Phase, type Proposal, writeRecord } from './records.ts'
-import { type Pieces, Rope } from './rope.ts'
+import { capacityAfter, type Pieces, Rope } from './rope.ts'
 import { TUNING } from './work.ts'
 
 const NO_RECORDS = new Uint8Array(0)
@@ -124,6 +124,8 @@ export class Link {
   #stored = 0
   /** The bytes of the backlog that are copies of whole shards. */
   #copyBytes = 0
+  /** The encoded size of the last batch that has been sent. */
+  #lastLength = 0
   #finalUpTo = 0
   /** The kind of message to send at the next flush, even without records. */
   #due: number | undefined = BATCH_KINDS.probe
@@ -154,22 +156,32 @@ export class Link {
     if (this.isClosed) return
     if (this.#open === undefined || this.#open.records.length >= TUNING.batchBytes) {
       const isLazy = this.#open === undefined
-      this.#open = { sequence: ++this.sequence, records: new Rope(), writes: [], copyBytes: 0, isLazy }
+      this.#open = {
+        sequence: ++this.sequence,
+        records: new Rope(capacityAfter(this.#lastLength)),
+        writes: [],
+        copyBytes: 0,
+        isLazy,
+      }
       this.#unacknowledged.push(this.#open)
     }
     const { sequence, records, writes } = this.#open
     const { length } = records
     writeRecord(records, record, this.#owner.elapsed())
-    this.backlog += records.length - length
-    if ('copy' in record) {
-      this.#open.copyBytes += records.length - length
-      this.#copyBytes += records.length - length
+    const added = records.length - length
+    this.backlog += added
+    if (record.type === 'copy' || record.type === 'fetched') {
+      this.#open.copyBytes += added
+      this.#copyBytes += added
     }
-    if (write !== undefined && writes.push(write) === 1)
-      for (const batches of [this.#unstored, this.#uncommitted]) batches.push({ sequence, writes })
+    if (write !== undefined && writes.push(write) === 1) {
+      const sent = { sequence, writes }
+      this.#unstored.push(sent)
+      this.#uncommitted.push(sent)
+    }
     this.#open.isLazy &&= write?.mode === 'lazy' && this.#owner.wakeLater()
     if (!this.#open.isLazy) this.#owner.wake()
-    if (records.length - length >= MAX_GROWING_BYTES) this.#open = undefined // the member can then keep it without a copy
+    if (added >= MAX_GROWING_BYTES) this.#open = undefined // the member can then keep it without a copy
   }
 
   /** Like {@link send}, but the write counts as stored once the member has it in memory. */
@@ -202,8 +214,11 @@ export class Link {
     this.committed = Math.max(this.committed, header.committed)
     while (this.acknowledged < header.received && this.#unacknowledged[0] !== this.#open) {
       const { records, copyBytes, receipts } = this.#unacknowledged.shift() as Batch
-      const { batches, bytes } = this.#sent
-      if (batches > 0) this.#sent = { batches: batches - 1, bytes: bytes - records.length }
+      const sent = this.#sent
+      if (sent.batches > 0) {
+        sent.batches--
+        sent.bytes -= records.length
+      }
       this.acknowledged++
       this.backlog -= records.length
       this.#copyBytes -= copyBytes
@@ -251,6 +266,7 @@ export class Link {
       sent.batches++
       sent.bytes += batch.records.length
       if (batch === this.#open) this.#open = undefined
+      this.#lastLength = batch.records.ownLength
       if (this.#due === BATCH_KINDS.plain) this.#due = undefined
       this.#transmit(batch.isLazy ? BATCH_KINDS.lazy : BATCH_KINDS.plain, batch.sequence, batch.records.toPieces())
     }

@@ -5,10 +5,10 @@ import type { Outages } from './history.ts'
 import type { Link, Participant, WriteMode } from './link.ts'
 import type { Offer } from './records.ts'
 import { type Change, isNewer, MAX_WRITER, type Stamp } from './change.ts'
-import { sizeOf, withIndex } from './entry.ts'
 import { lacks, mergeDiverged } from './merge.ts'
 import type { ShardCopy } from './shard-copy.ts'
-import type { OnCommit, Shard, ShardTable, Write } from './shard-table.ts'
+import { type OnCommit, type Shard, Write } from './shard.ts'
+import type { ShardTable } from './shard-table.ts'
 import type { View } from './view.ts'
 import { TUNING, until, type Work } from './work.ts'
 
@@ -61,8 +61,6 @@ interface Takeover {
  * members with a copy and to its own disk, and applies it to its own copy when all of them have stored it.
  */
 export class Primary {
-  /** The shards that have pending writes. */
-  readonly busy: Set<Shard> = new Set()
   /** The number of pending writes, the memory that they will add, and the part of that which cannot be evicted. */
   readonly pending: { writes: number; bytes: number; keptBytes: number } = { writes: 0, bytes: 0, keptBytes: 0 }
   disk: Disk | undefined
@@ -97,7 +95,8 @@ export class Primary {
     for (const placement of tenure) if (placement.owner(id)?.name !== this.#owner.name) return 'foreign'
     const shard = this.#table.get(id)
     if (shard !== undefined && shard.state !== 'backup' && shard.preparedIn === view.number) return shard.state
-    if (shard !== undefined || participants.some(({ offers }) => offers.has(id))) return 'collected'
+    if (shard !== undefined) return 'collected'
+    for (const { offers } of participants) if (offers.has(id)) return 'collected'
     return outages.isAwaited(id, undefined) ? 'unavailable' : 'serving'
   }
 
@@ -106,7 +105,7 @@ export class Primary {
     const tenure = [view.placement]
     this.#takeover = { view, participants, outages, isReadOnly, tenure, restoring: new Set(), fetchingBytes: 0 }
     if (isReadOnly) this.#readOnlyIn = view.number
-    for (const { id } of [...this.busy]) this.prepare(id)
+    for (const { id } of this.#busyShards()) this.prepare(id)
     this.#owner.onProgress()
   }
 
@@ -118,7 +117,7 @@ export class Primary {
   resign(): void {
     this.#resignedIn = this.#table.view
     this.#takeover = undefined
-    for (const shard of this.busy) this.demote(shard)
+    for (const shard of this.#busyShards()) this.demote(shard)
   }
 
   /**
@@ -156,31 +155,30 @@ export class Primary {
     invariant(change.version >= base.version, 'the version of a shard never decreases')
     const { disk } = this
     // A write of a read-only view commits only with the mark of a later view.
-    let awaited = this.isReadOnly ? Number.POSITIVE_INFINITY : backups.length + 1
-    const onStored = (): unknown => --awaited === 0 && this.#commit(shard, write)
-    let { bytes } = shard
-    for (const [key, entry] of change.entries) bytes += sizeOf(key, entry) - sizeOf(key, shard.get(key))
-    const growth = withIndex(shard.bytes, bytes - shard.bytes)
-    const callbacks = onCommit === undefined ? [] : [onCommit]
-    const write: Write = { change, state: 'pending', mode, bytes, growth, callbacks, onStored }
+    const awaited = this.isReadOnly ? Number.POSITIVE_INFINITY : backups.length + 1
+    const write = new Write(shard, change, mode, awaited, this.#commit)
+    write.onCommit = onCommit
     shard.push(write)
     this.#countPending(write, 1)
-    this.busy.add(shard)
     const record = { type: 'change', shard: id, base, change } as const
     for (const link of backups)
       if (this.isExcused(link)) link.sendUnstored(record, write)
       else link.send(record, write)
     disk?.onWrite(record, mode === 'lazy')
-    if (disk?.isBehind(id) === true) disk.afterStored(onStored, mode === 'lazy')
-    else onStored()
+    if (disk?.isBehind(id) === true) disk.afterStored(write.onStored.bind(write), mode === 'lazy')
+    else write.onStored()
   }
 
   /**
    * Returns whether no write waits for a member's disk, because that has failed and the member holds no shard in this view.
    * Writes still wait until the member has them in memory, because it may serve its spare copies if the holders crash.
    */
-  isExcused({ hasDiskFailed, instance }: Link): boolean {
-    return hasDiskFailed && this.view?.placement.candidates.every((holder) => holder.instance !== instance) === true
+  isExcused(link: Link): boolean {
+    return link.hasDiskFailed && this.#holdsNothing(link)
+  }
+
+  #holdsNothing({ instance }: Link): boolean {
+    return this.view?.placement.candidates.every((holder) => holder.instance !== instance) === true
   }
 
   /**
@@ -191,7 +189,7 @@ export class Primary {
     if (shard.state !== 'backup') this.demote(shard)
     const { view, writer, version } = shard.copy
     const higher = Math.min(MAX_WRITER, writer + 1 + (this.#owner.random() % 4096))
-    this.#table.apply(shard, { view, writer: higher, version, kind: 'cleanup', entries: [[key, undefined]] })
+    this.#table.apply(shard, { view, writer: higher, version, kind: 'cleanup', entries: [{ key, entry: undefined }] })
     this.disk?.onChange(shard.id)
   }
 
@@ -288,13 +286,20 @@ export class Primary {
   }
 
   checkInvariants(): void {
+    let writes = 0
     for (const shard of this.#table) {
-      invariant(this.busy.has(shard) === (shard.pending !== undefined), 'the busy shards are those with pending writes')
+      writes += shard.pending?.length ?? 0
       if (this.availabilityOf(shard.id) !== 'serving') continue
       const { view, participants } = this.#takeover as Takeover
       const isCovered = linksOf(view, participants, shard.id).every((link) => shard.backups.includes(link))
       invariant(isCovered, 'a write goes to every holder in its view')
     }
+    invariant(writes === this.pending.writes, 'the number of pending writes equals the sum over the shards')
+  }
+
+  /** Returns the shards that have pending writes. */
+  #busyShards(): Shard[] {
+    return this.pending.writes === 0 ? [] : [...this.#table].filter(({ hasPending }) => hasPending)
   }
 
   #isServed(shard: Shard): boolean {
@@ -360,7 +365,8 @@ export class Primary {
    * Commits a write and all earlier writes of its shard, even those that still wait for a failed backup. That is safe,
    * because a member that has a write also has all earlier ones.
    */
-  #commit(shard: Shard, write: Write): void {
+  readonly #commit = (write: Write): void => {
+    const { shard } = write
     shard.isCommitted ||= write.state === 'pending'
     while (write.state === 'pending') this.#finish(shard, 'committed')
   }
@@ -369,7 +375,7 @@ export class Primary {
     const bytes = sign * Math.max(0, growth)
     this.pending.writes += sign
     this.pending.bytes += bytes
-    if (change.entries[0]?.[1]?.isEvictable === false) this.pending.keptBytes += bytes
+    if (change.entries[0]?.entry?.isEvictable === false) this.pending.keptBytes += bytes
   }
 
   #abortWrites(shard: Shard, keepsChanges: boolean): void {
@@ -381,11 +387,10 @@ export class Primary {
   #finish(shard: Shard, state: 'committed' | 'aborted'): void {
     const write = shard.shift()
     invariant(write?.state === 'pending', 'a write ends once, in the order of its shard')
-    if (shard.pending === undefined) this.busy.delete(shard)
     this.#countPending(write, -1)
     write.state = state
     if (state === 'committed') this.#table.apply(shard, write.change)
-    for (const callback of write.callbacks) callback(state === 'committed')
+    write.notify()
   }
 }
 

@@ -1,4 +1,4 @@
-import { FLAG, record, repeatedText, UINT } from '../../../core/fields.ts'
+import { type Field, FLAG, repeatedText, UINT } from '../../../core/fields.ts'
 import type { Protocol } from '../../../core/protocol.ts'
 import { PIECES, type Pieces } from './rope.ts'
 
@@ -85,6 +85,42 @@ type ReplicationChange =
   /** After a stop of all members, the map starts without the disks of these. */
   | { readonly type: 'gave-up'; readonly members: readonly string[] }
 
+const RING_NAME = repeatedText()
+/** It is spelled out, because `record()` looks each field up by its name, which is several times slower. */
+const BATCH: Field<ReplicationBatch> = {
+  write(sink, { ring, header, time, isFull, hasDiskFailed, records }, addresses) {
+    RING_NAME.write(sink, ring, addresses)
+    UINT.write(sink, header.from, addresses)
+    UINT.write(sink, header.to, addresses)
+    UINT.write(sink, header.kind, addresses)
+    UINT.write(sink, header.sequence, addresses)
+    UINT.write(sink, header.received, addresses)
+    UINT.write(sink, header.stored, addresses)
+    UINT.write(sink, header.committed, addresses)
+    UINT.write(sink, time, addresses)
+    FLAG.write(sink, isFull, addresses)
+    FLAG.write(sink, hasDiskFailed, addresses)
+    PIECES.write(sink, records, addresses)
+  },
+  read: (reader, addresses) => ({
+    tag: REPLICATION_TAGS.batch,
+    ring: RING_NAME.read(reader, addresses),
+    header: {
+      from: UINT.read(reader, addresses),
+      to: UINT.read(reader, addresses),
+      kind: UINT.read(reader, addresses),
+      sequence: UINT.read(reader, addresses),
+      received: UINT.read(reader, addresses),
+      stored: UINT.read(reader, addresses),
+      committed: UINT.read(reader, addresses),
+    },
+    time: UINT.read(reader, addresses),
+    isFull: FLAG.read(reader, addresses),
+    hasDiskFailed: FLAG.read(reader, addresses),
+    records: PIECES.read(reader, addresses),
+  }),
+}
+
 /** The protocol by which the holders of a map's shards exchange their copies and changes. */
 export const REPLICATION_PROTOCOL: Protocol<ReplicationBatch, ReplicationEvent> = {
   name: 'replication',
@@ -93,23 +129,6 @@ export const REPLICATION_PROTOCOL: Protocol<ReplicationBatch, ReplicationEvent> 
   excludesVisitors: true,
   version: 3,
   tags: REPLICATION_TAGS,
-  codecs: {
-    [REPLICATION_TAGS.batch]: record({
-      ring: repeatedText(),
-      header: record({
-        from: UINT,
-        to: UINT,
-        kind: UINT,
-        sequence: UINT,
-        received: UINT,
-        stored: UINT,
-        committed: UINT,
-      }),
-      time: UINT,
-      isFull: FLAG,
-      hasDiskFailed: FLAG,
-      records: PIECES,
-    }),
-  },
+  codecs: { [REPLICATION_TAGS.batch]: BATCH },
   maxMessageBytes: 16 * 1024 * 1024,
 }

@@ -94,12 +94,16 @@ const MAX_STORED_IDS = 65_536
 /** Writes a record, with TTLs that count from `now`. */
 export function writeRecord(into: ByteWriter, record: LinkRecord, now: number): void {
   into.integer(TYPES.indexOf(record.type))
+  if (record.type !== 'change') return writeControl(into, record, now)
+  into.integer(record.shard)
+  writeDot(into, record.base)
+  writeChange(into, record.change, now)
+}
+
+function writeControl(into: ByteWriter, record: Exclude<LinkRecord, { readonly type: 'change' }>, now: number): void {
   if ('shard' in record) into.integer(record.shard)
   if ('key' in record) into.text(record.key)
-  if (record.type === 'change') {
-    writeDot(into, record.base)
-    writeChange(into, record.change, now)
-  } else if (record.type === 'proposal') {
+  if (record.type === 'proposal') {
     for (const number of [record.number, record.digest]) into.integer(number)
     writeReplica(into, record.replica)
     record.history.write(into)
@@ -132,6 +136,15 @@ export function readRecords(bytes: Uint8Array, clock: Clock): LinkRecord[] {
 /** @throws {DecodeError} */
 export function readRecord(from: ByteReader, clock: Clock): LinkRecord {
   const type = TYPES[from.integer('a type of record', 0, TYPES.length - 1)] as LinkRecord['type']
+  if (type !== 'change') return readControl(from, type, clock)
+  return { type, shard: readShardId(from), base: readDot(from, clock), change: readChange(from, clock) }
+}
+
+function readShardId(from: ByteReader): number {
+  return from.integer('a shard', 0, SHARD_COUNT - 1)
+}
+
+function readControl(from: ByteReader, type: Exclude<LinkRecord['type'], 'change'>, clock: Clock): LinkRecord {
   if (type === 'done') return { type, phase: PHASES[from.integer('a phase', 0, PHASES.length - 1)] as Phase }
   if (type === 'searched') return { type }
   if (type === 'proposal') {
@@ -148,8 +161,7 @@ export function readRecord(from: ByteReader, clock: Clock): LinkRecord {
     const slot = from.integer('a slot')
     return { type, slot, sequence: from.integer('a sequence number'), ttlMs: from.integer('a TTL', 0, RESULT_MS) }
   }
-  const shard = from.integer('a shard', 0, SHARD_COUNT - 1)
-  if (type === 'change') return { type, shard, base: readDot(from, clock), change: readChange(from, clock) }
+  const shard = readShardId(from)
   if (type === 'used') return { type, shard, key: readKey(from) }
   if (type === 'evict')
     return { type, shard, key: readKey(from), version: from.integer('a version'), uses: from.integer('the uses') }

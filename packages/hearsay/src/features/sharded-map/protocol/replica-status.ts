@@ -23,6 +23,12 @@ export class ReplicaStatus {
   /** Whether the others count on this node as a holder. */
   isHolder = false
 
+  /** Returns whether a member owns a shard in an active view. */
+  mayWrite(instance: number, shard: number): boolean {
+    for (const { placement } of this.activeViews) if (placement.owner(shard)?.instance === instance) return true
+    return false
+  }
+
   /** A view change has passed `proposing`. */
   onAgreed(): void {
     if (this.state === 'normal') this.state = 'changing'

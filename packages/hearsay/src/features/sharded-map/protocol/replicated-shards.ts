@@ -4,7 +4,8 @@ import type { Link, WriteMode } from './link.ts'
 import type { Availability, Primary } from './primary.ts'
 import type { Change, Stamp } from './change.ts'
 import type { Entry } from './entry.ts'
-import type { OnCommit, Shard, ShardTable } from './shard-table.ts'
+import type { OnCommit, Shard } from './shard.ts'
+import type { ShardTable } from './shard-table.ts'
 import type { View, ViewMember } from './view.ts'
 
 /** A member's copy of a shard, as the map sees it. */
@@ -51,10 +52,18 @@ export interface ReplicatedShards {
   readonly hasUnavailable: boolean
   /** Whether they have been unavailable for so long that their operations fail instead of waiting. */
   readonly isOverdue: boolean
+  /** The time from which TTLs count, in milliseconds. It also advances while the process is paused. */
+  readonly now: number
+  readonly isInBatch: boolean
   /** The map's clock, in microseconds. */
   readonly time: number
   readonly account: Pick<Account, 'maxBytes' | 'usedBytes' | 'maxTombstones' | 'exceeds'>
   readonly eviction: Pick<Eviction, 'counts' | 'limitTombstones'>
+  /**
+   * Runs `action` as if it took no time: the clock is read once, and the lease is checked once. That is correct for
+   * operations that were called before, because each of them then takes effect at that instant.
+   */
+  batch<T>(action: () => T): T
   availabilityOf(id: number): Availability
   /** Returns the name of a shard's holder whose disk has failed, unless another host is about to take its keys over. */
   failedDiskOf(shard: LocalShard): string | undefined

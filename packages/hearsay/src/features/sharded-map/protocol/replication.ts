@@ -8,7 +8,7 @@ import { type Directory, Disk, type StoredCopy } from './disk.ts'
 import { DiskFailover } from './disk-failover.ts'
 import { Eviction } from './eviction.ts'
 import { History } from './history.ts'
-import { Link, type LinkOwner, type WriteMode } from './link.ts'
+import { Link, type LinkOwner, type Participant, type WriteMode } from './link.ts'
 import { type Availability, Primary } from './primary.ts'
 import {
   BATCH_KINDS,
@@ -26,7 +26,8 @@ import { join, type Pieces } from './rope.ts'
 import { type Change, MAX_TIME_US, type Stamp } from './change.ts'
 import { type Entry, SEGMENTS } from './entry.ts'
 import type { ShardCopy } from './shard-copy.ts'
-import { type OnCommit, type Shard, ShardTable } from './shard-table.ts'
+import type { OnCommit, Shard } from './shard.ts'
+import { ShardTable } from './shard-table.ts'
 import { removeExpired } from './sweep.ts'
 import { afterCleanup } from './tombstones.ts'
 import { isSameHost, type Replica, type View, type ViewMember } from './view.ts'
@@ -110,6 +111,8 @@ export class Replication implements ReplicatedShards, ReplicaContext {
   #isFull = false
   #hadDiskFailed = false
   #isFlushDue = false
+  /** During a {@link batch}: its time, and whether the lease holds, once an operation has asked. */
+  #batch: { readonly now: number; isInTerm: boolean | undefined } | undefined
 
   /**
    * @param accounts - Those of the node's open maps.
@@ -123,7 +126,7 @@ export class Replication implements ReplicatedShards, ReplicaContext {
     nextId: () => number,
   ) {
     const random = (): number => env.random()
-    const elapsed = (): number => owner.elapsed()
+    const elapsed = (): number => this.now
     // A write's version is a reading of the map's clock. The clock starts at 4 or more, because an operation's
     // `condition` is either a version or one of the constants 0 to 3.
     const openedAtUs = Math.min(Math.max(4, 1000 * owner.wallClock()), MAX_TIME_US)
@@ -271,12 +274,35 @@ export class Replication implements ReplicatedShards, ReplicaContext {
     return this.recovery.isWaitingForDisks
   }
 
+  get now(): number {
+    return this.#batch?.now ?? this.owner.elapsed()
+  }
+
+  get isInBatch(): boolean {
+    return this.#batch !== undefined
+  }
+
   get time(): number {
-    return Math.floor(1000 * this.owner.elapsed() + this.#clockOffsetUs)
+    return Math.floor(1000 * this.now + this.#clockOffsetUs)
+  }
+
+  batch<T>(action: () => T): T {
+    const isNested = this.isInBatch
+    this.#batch = { now: this.owner.elapsed(), isInTerm: undefined } // even if it is nested, so that no time runs backward
+    try {
+      return action()
+    } finally {
+      if (!isNested) this.#batch = undefined
+    }
+  }
+
+  #isInTerm(): boolean {
+    const batch = this.#batch
+    return batch === undefined ? this.ownership.isInTerm : (batch.isInTerm ??= this.ownership.isInTerm)
   }
 
   availabilityOf(id: number): Availability {
-    if (!this.ownership.serves(id)) return 'foreign'
+    if (!this.ownership.isOwner(id) || !this.ownership.serves(id, this.#isInTerm())) return 'foreign'
     return this.change.isBlocked ? 'unavailable' : this.primary.availabilityOf(id)
   }
 
@@ -295,10 +321,12 @@ export class Replication implements ReplicatedShards, ReplicaContext {
 
   failedDiskOf({ backups }: Shard): string | undefined {
     if (this.hasDiskFailed && !this.canFailOver()) return this.ownership.self.name
-    const isStuck = (link: Link): boolean =>
-      link.hasDiskFailed && !this.primary.isExcused(link) && !this.canFailOver(link.participant?.replica)
-    const needed = this.primary.isReadOnly ? [...this.links.values()] : backups
-    return needed.find(isStuck)?.name
+    for (const link of this.primary.isReadOnly ? [...this.links.values()] : backups) {
+      const isStuck =
+        link.hasDiskFailed && !this.primary.isExcused(link) && !this.canFailOver(link.participant?.replica)
+      if (isStuck) return link.name
+    }
+    return undefined
   }
 
   hasRunWithout(member: string): boolean {
@@ -358,8 +386,8 @@ export class Replication implements ReplicatedShards, ReplicaContext {
 
   remove(shard: Shard, keys: readonly string[], mode?: WriteMode): void {
     const { view, writer, version } = this.nextStamp(shard)
-    const now = this.owner.elapsed()
-    const entries = keys.map((key) => [key, afterCleanup(shard.get(key), version, now)] as const)
+    const { now } = this
+    const entries = keys.map((key) => ({ key, entry: afterCleanup(shard.get(key), version, now) }))
     this.write(shard, { view, writer, version, kind: 'cleanup', entries }, undefined, mode)
   }
 
@@ -392,12 +420,13 @@ export class Replication implements ReplicatedShards, ReplicaContext {
    */
   isReadable(id: number, allowsPending: boolean): boolean {
     const { state, settled, activeViews: views } = this.status
-    const isHolder = (view: View): boolean => view.holdersOf(id).some((holder) => holder.id === this.self.id)
-    if (settled === undefined || !this.ownership.isInTerm || !views.every(isHolder)) return false
+    if (settled === undefined) return false
+    for (const view of views) if (!view.isHolder(id, this.self.id)) return false
+    if (!this.#isInTerm()) return false
     const { outages, participants } = settled
     const shard = this.local.get(id)
     const owner = views[0]?.holdersOf(id)[0]?.instance
-    const link = participants.find((other) => other.link.instance === owner)?.link // none if this node was the owner
+    const link = linkTo(participants, owner) // none if this node was the owner
     const isClean = state === 'normal' && (link === undefined || link.committed >= (shard?.changedIn ?? 0))
     return (allowsPending || isClean) && outages?.isAwaited(id, shard?.copy) === false
   }
@@ -532,14 +561,17 @@ export class Replication implements ReplicatedShards, ReplicaContext {
   }
 
   onBatch(peer: PeerId, batch: ReplicationBatch): void {
-    const { header, records: bytes, time, isFull, hasDiskFailed } = batch
+    this.batch(() => this.#onBatch(peer, batch))
+  }
+
+  #onBatch(peer: PeerId, { header, records: bytes, time, isFull, hasDiskFailed }: ReplicationBatch): void {
     let link = this.links.get(peer)
     if (link === undefined || header.from < link.remoteId) return
     if (link.remoteId === 0 && header.to !== 0 && header.to !== link.id) return link.notify()
     // If the sender's end of the link has a new, higher id, the sender has declared this node failed. Start over with a
     // new link, because another member may have served this node's shards meanwhile.
     if (link.remoteId !== 0 && header.from > link.remoteId) link = this.#replaceLink(link, link.id)
-    const now = this.owner.elapsed()
+    const { now } = this
     const isNext = link.isNext(header)
     let records: LinkRecord[]
     try {
@@ -549,7 +581,7 @@ export class Replication implements ReplicatedShards, ReplicaContext {
       if (!(error instanceof DecodeError)) throw error
       return this.emit('rejected')
     }
-    if (isNext) link.isBlocked = this.#isOverfull && records.some(addsEntries)
+    if (isNext) link.isBlocked = this.#isOverfull() && records.some(addsEntries)
     if (isNext && link.isBlocked) return this.emit('overfull')
     this.adoptTime(time)
     link.remoteId = header.from
@@ -561,11 +593,11 @@ export class Replication implements ReplicatedShards, ReplicaContext {
     // members compare their copies again.
     const isLazy = header.kind === BATCH_KINDS.lazy
     for (const record of records) if (!this.#onRecord(link, record, isLazy)) return void this.#replaceLink(link)
-    const hasWrites = records.some(({ type }) => type === 'change')
-    if (hasWrites && this.disk !== undefined) this.disk.afterStored(() => link.acknowledge(header, true), isLazy)
+    const hasWrites = records.some(isChange)
+    if (hasWrites && this.disk !== undefined) this.disk.afterStored(link.acknowledge.bind(link, header, true), isLazy)
     else if (isNext) link.acknowledge(header, hasWrites)
     if (hasWrites && this.hasDiskFailed) link.notify() // the owner may wait only for the receipt
-    if (!this.#mustShed && this.#isNearlyFatal) this.#startShedding()
+    if (!this.#mustShed && this.#isNearlyFatal()) this.#startShedding()
   }
 
   onTimer(kind: number): void {
@@ -583,7 +615,7 @@ export class Replication implements ReplicatedShards, ReplicaContext {
     const { viewChanger } = this
     const { work } = viewChanger
     this.#isFlushDue = true
-    for (const link of this.links.values()) this.#sendWanted(link) // first, because a request may wait for those
+    for (const link of this.links.values()) if (link.wanted.size > 0) this.#sendWanted(link) // first, because a request may wait for those
     if (work !== undefined && !this.#timers.has(TIMERS.step))
       if (advance(work, () => work === viewChanger.work) || work !== viewChanger.work) this.#setTimer(TIMERS.step, 0)
     if (this.local.growth > 0) this.#onGrowth()
@@ -654,14 +686,14 @@ export class Replication implements ReplicatedShards, ReplicaContext {
   }
 
   /** Whether this node must evict at once. */
-  get #isNearlyFatal(): boolean {
+  #isNearlyFatal(): boolean {
     if (this.account.fits()) return false
     const ceiling = this.account.ceiling(CEILINGS.shedFrom)
     return this.local.bytes > Math.max(ceiling, this.#bytesAfterShed + ceiling / 6)
   }
 
   /** Whether this node must refuse further entries. Copies that it is about to drop do not count, within a bound. */
-  get #isOverfull(): boolean {
+  #isOverfull(): boolean {
     const { account } = this
     if (account.fits(account.totalBytes - this.local.bytes)) return false
     const ceiling = account.ceiling(CEILINGS.fatal)
@@ -676,7 +708,7 @@ export class Replication implements ReplicatedShards, ReplicaContext {
 
   /** Evicts without asking the other holders, whose replies may be queued behind the copies that do not fit. */
   *#shed(): Work {
-    if (!(this.#mustShed ||= this.#isNearlyFatal)) return
+    if (!(this.#mustShed ||= this.#isNearlyFatal())) return
     yield* this.eviction.shed(this.account.ceiling(CEILINGS.shedTo), (shard, key) => this.primary.discard(shard, key))
     this.#bytesAfterShed = this.local.bytes
     this.#mustShed = false
@@ -707,8 +739,8 @@ export class Replication implements ReplicatedShards, ReplicaContext {
    */
   #store(link: Link, record: Extract<LinkRecord, { readonly shard: number }>, isLazy: boolean): boolean {
     const { local, primary } = this
-    const isFromOwner = ({ placement }: View): boolean => placement.owner(record.shard)?.instance === link.instance
-    if (primary.availabilityOf(record.shard) !== 'foreign' || !this.status.activeViews.some(isFromOwner)) return false
+    if (primary.availabilityOf(record.shard) !== 'foreign' || !this.status.mayWrite(link.instance, record.shard))
+      return false
     const shard = local.open(record.shard)
     if (shard.state !== 'backup') primary.demote(shard)
     if (record.type === 'change' && !shard.copy.isAt(record.base)) return false
@@ -787,8 +819,7 @@ export class Replication implements ReplicatedShards, ReplicaContext {
   }
 
   adoptTime(time: number): void {
-    if (time - 1000 * this.owner.elapsed() <= this.#maxClockOffsetUs)
-      this.#clockOffsetUs += Math.max(0, time - this.time)
+    if (time - 1000 * this.now <= this.#maxClockOffsetUs) this.#clockOffsetUs += Math.max(0, time - this.time)
   }
 
   wake(): void {
@@ -813,5 +844,14 @@ export class Replication implements ReplicatedShards, ReplicaContext {
 }
 
 function addsEntries(record: LinkRecord): boolean {
-  return 'copy' in record || (record.type === 'change' && record.change.entries.some(([, entry]) => entry))
+  return 'copy' in record || (record.type === 'change' && record.change.entries.some(({ entry }) => entry))
+}
+
+function isChange({ type }: LinkRecord): boolean {
+  return type === 'change'
+}
+
+function linkTo(participants: readonly Participant[], instance: number | undefined): Link | undefined {
+  for (const { link } of participants) if (link.instance === instance) return link
+  return undefined
 }

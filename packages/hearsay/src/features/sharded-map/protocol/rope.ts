@@ -23,12 +23,18 @@ export class Rope extends ByteWriter {
   #shared: { readonly at: number; readonly bytes: Uint8Array }[] | undefined
   #sharedBytes = 0
 
-  constructor() {
-    super(SLAB)
+  /** @param capacity - The expected size. Up to that, the rope never moves its bytes. */
+  constructor(capacity?: number) {
+    super(SLAB, capacity)
   }
 
   override get length(): number {
     return super.length + this.#sharedBytes
+  }
+
+  /** The number of bytes that have been copied. */
+  get ownLength(): number {
+    return super.length
   }
 
   override raw(bytes: Uint8Array): void {
@@ -48,6 +54,11 @@ export class Rope extends ByteWriter {
   override toBytes(): Uint8Array {
     return join(this.toPieces())
   }
+}
+
+/** Returns the capacity for a message, given the size of the one before it. */
+export function capacityAfter(length: number): number {
+  return Math.min(MIN_SHARED_BYTES, Math.ceil(1.25 * length) + 64)
 }
 
 /** Returns the number of bytes. */

@@ -108,7 +108,7 @@ export class ShardCopy implements Stamp {
   /** @param keepsResult - False if the client no longer needs the change's result. */
   apply(change: Change, keepsResult = true): void {
     const { kind, result } = change
-    for (const [key, entry] of change.entries) {
+    for (const { key, entry } of change.entries) {
       const old = this.get(key)
       const isEndOfCount = kind === 'cleanup' && old?.label.class === 'count'
       this.hasRemoved ||= entry === undefined && !isEndOfCount
@@ -122,6 +122,16 @@ export class ShardCopy implements Stamp {
     this.version = change.version
     this.origin ||= change.version
     if (keepsResult && result !== undefined && this.results?.push(result) === undefined) this.results = [result]
+  }
+
+  /** Forgets the result in a client's slot, if this copy has it. */
+  dropResult(slot: number): void {
+    const { results } = this
+    if (results === undefined) return
+    let at = 0
+    while (at < results.length && results[at]?.slot !== slot) at++
+    if (at === 0 && results.length === 1) this.results = undefined
+    else results.splice(at, 1)
   }
 
   /** Records the first read of a session or a cached value. */

@@ -1,176 +1,23 @@
 import { invariant } from '../../../core/invariant.ts'
-import type { Link, SentWrite } from './link.ts'
-import { type Change, RESULT_MS, type Result, type SlotState, type Stamp } from './change.ts'
-import { type Entry, INDEX_BYTES, SEGMENTS, sizeOf, withIndex } from './entry.ts'
+import { type Change, RESULT_MS, type Result, type SlotState } from './change.ts'
+import { INDEX_BYTES, SEGMENTS, sizeOf, withIndex } from './entry.ts'
 import { endsSession } from './label.ts'
+import { Shard } from './shard.ts'
 import { ShardCopy } from './shard-copy.ts'
 
 /** The most results that a member keeps for retries. A client needs one result per concurrent write. */
 const MAX_RESULTS = 1_000_000
 /** A member keeps its responses, so that a retried request does not run twice. This limits their total size. */
 const MAX_RESPONSE_BYTES = 64 * 1024 * 1024
-const NO_LINKS: readonly Link[] = []
-
-/**
- * The states of a shard on one member, each with the states that can follow it.
- *
- * - `backup`: another member writes to this copy.
- * - `fetching`: this node is taking the shard over, and needs the newer copies first.
- * - `unavailable`: all holders of some view are missing, and one of them may return.
- * - `serving`
- */
-export const SHARD_TRANSITIONS: Readonly<Record<Shard['state'], readonly Shard['state'][]>> = {
-  backup: ['fetching', 'serving'],
-  fetching: ['serving', 'unavailable', 'backup'],
-  unavailable: ['fetching', 'backup'],
-  serving: ['fetching', 'backup'],
-}
-
-/** Called with true when a write is on all holders of its shard, or with false if this node has stopped waiting. */
-export type OnCommit = (isCommitted: boolean) => unknown
-
-/** A change that an owner has sent to the backups. */
-export interface Write extends SentWrite {
-  readonly change: Change
-  readonly callbacks: OnCommit[]
-  /** The memory of the shard's entries after this write, and how much the write adds to the member's memory. */
-  readonly bytes: number
-  readonly growth: number
-}
-
-/** A member's copy of a shard, and what its owner knows of the other copies. */
-export class Shard {
-  readonly id: number
-  state: 'backup' | 'fetching' | 'unavailable' | 'serving' = 'backup'
-  /** The shard's entries. On the owner, they include only the committed writes. */
-  copy: ShardCopy = new ShardCopy()
-  /**
-   * The number of the view (the numbered member list) that was current when this member created or received the copy.
-   */
-  receivedIn: number
-  /** On a backup: the sequence number of the last batch from the owner that changed this copy. */
-  changedIn = 0
-  /** On the owner: the number of the view that {@link backups} is based on. */
-  preparedIn = 0
-  /** On the owner: the other members that have a copy. Each gets every change, so no copy in a view is outdated. */
-  backups: readonly Link[] = NO_LINKS
-  pending: Write[] | undefined
-  /**
-   * On the owner: whether all holders have stored the copy. It is false at the start of a takeover, when the copy may
-   * contain writes that a crash can still undo.
-   */
-  isCommitted = true
-  /** This member's writer id in the copy's lineage. It is reset whenever the copy may lose this member's writes. */
-  writer: number | undefined
-  /** The last pending write of each key, and of each client's slot. A single write of one key needs no index. */
-  #lastWrites: Map<string | number, Write> | undefined
-
-  constructor(id: number, view: number) {
-    this.id = id
-    this.receivedIn = view
-  }
-
-  /** The stamp that the copy will have once all pending writes have committed. */
-  get latest(): Stamp {
-    return this.pending?.at(-1)?.change ?? this.copy
-  }
-
-  /** The memory that the entries will use once all pending writes have committed, in bytes. */
-  get bytes(): number {
-    return (this.pending?.at(-1) ?? this.copy).bytes
-  }
-
-  get hasPending(): boolean {
-    return this.pending !== undefined
-  }
-
-  /** Whether `ShardCopy.hasRemoved` may be true once all pending writes have committed. */
-  get hasRemoved(): boolean {
-    const removes = ({ change: { kind, entries } }: Write): boolean =>
-      kind === 'clear' || entries.some(([, entry]) => entry === undefined)
-    return this.copy.hasRemoved || this.pending?.some(removes) === true
-  }
-
-  /** Returns a key's entry as it will be once all pending writes have committed. */
-  get(key: string): Entry | undefined {
-    const write = this.lastWrite(key)
-    return write === undefined ? this.copy.get(key) : write.change.entries.find(([written]) => written === key)?.[1]
-  }
-
-  /**
-   * Returns a key's entry without the writes that no client has seen yet. That is the committed entry, except after a lazy
-   * write, whose client already has its response.
-   */
-  acknowledged(key: string): Entry | undefined {
-    return this.lastWrite(key)?.mode === 'lazy' ? this.get(key) : this.copy.get(key)
-  }
-
-  /** Lists each key with its {@link acknowledged} entry. */
-  acknowledgedEntries(): Iterable<readonly [string, Entry]> {
-    if (this.pending?.some(({ mode }) => mode === 'lazy') !== true) return this.copy.entries
-    return this.keys().flatMap((key) => {
-      const entry = this.acknowledged(key)
-      return entry === undefined ? [] : [[key, entry] as const]
-    })
-  }
-
-  /** Lists the keys of the copy, and those that pending writes add. */
-  *keys(): Generator<string> {
-    for (const [key] of this.copy.entries) yield key
-    for (const { change } of this.pending ?? [])
-      for (const [key, entry] of change.entries) if (!this.copy.get(key) && this.get(key) === entry) yield key
-  }
-
-  /** Returns the last pending write of a key, or of a client's slot. */
-  lastWrite(of: string | number): Write | undefined {
-    if (this.#lastWrites !== undefined) return this.#lastWrites.get(of)
-    const write = this.pending?.[0]
-    return write?.change.entries[0]?.[0] === of || write?.change.result?.slot === of ? write : undefined
-  }
-
-  push(write: Write): void {
-    if (this.pending?.push(write) === undefined) this.pending = [write]
-    if (this.pending.length === 1 && write.change.entries.length <= 1) return
-    const unindexed = this.#lastWrites === undefined ? this.pending : [write]
-    const lastWrites = (this.#lastWrites ??= new Map())
-    for (const next of unindexed) {
-      const { entries, result } = next.change
-      for (const [key] of entries) lastWrites.set(key, next)
-      if (result !== undefined) lastWrites.set(result.slot, next)
-    }
-  }
-
-  /** Removes the first pending write. */
-  shift(): Write | undefined {
-    const isLast = this.pending?.length === 1
-    const write = isLast ? this.pending?.[0] : this.pending?.shift()
-    if (isLast) this.pending = this.#lastWrites = undefined
-    else if (write !== undefined)
-      for (const of of [write.change.result?.slot ?? 0, ...write.change.entries.map(([key]) => key)])
-        if (this.#lastWrites?.get(of) === write) this.#lastWrites.delete(of)
-    return write
-  }
-
-  enter(state: Shard['state']): void {
-    invariant(state === this.state || SHARD_TRANSITIONS[this.state].includes(state), 'a shard follows its transitions')
-    this.state = state
-    if (state === 'fetching') this.isCommitted = false
-  }
-
-  afterPending(callback: OnCommit): void {
-    if (this.pending === undefined) callback(true)
-    else this.pending.at(-1)?.callbacks.push(callback)
-  }
-}
 
 /** The highest known sequence number in a client's slot. */
 interface Slot {
-  readonly sequence: number
-  readonly forgetAt: number
+  sequence: number
+  forgetAt: number
   /** The length of the response. */
-  readonly bytes: number
+  bytes: number
   /** The shard that has the result, if this member has it. */
-  readonly shard: Shard | undefined
+  shard: Shard | undefined
 }
 
 /** The copies that one member has, as an owner or as a backup. All their changes go through this class. */
@@ -247,8 +94,9 @@ export class ShardTable {
     const { copy } = shard
     const { bytes } = this
     const isCurrent = change.result === undefined || this.#register(shard, change.result)
-    for (const [key, entry] of change.entries) {
-      const old = entry === undefined ? copy.get(key) : undefined
+    for (const { key, entry } of change.entries) {
+      if (entry !== undefined) this.expireAt(entry.expiresAt)
+      const old = entry === undefined && copy.tombstones > 0 ? copy.get(key) : undefined
       if (old !== undefined && endsSession(old.label.class))
         this.forgottenUntil = Math.max(this.forgottenUntil, old.version)
     }
@@ -257,8 +105,7 @@ export class ShardTable {
     this.#count(shard, 1)
     const growth = Math.max(0, this.bytes - bytes)
     this.growth += growth
-    if (change.entries[0]?.[1]?.isEvictable === true) this.lastGrowth = growth
-    for (const [, entry] of change.entries) if (entry !== undefined) this.expireAt(entry.expiresAt)
+    if (change.entries[0]?.entry?.isEvictable === true) this.lastGrowth = growth
   }
 
   /** Records a read of a key. Returns whether it is the first. */
@@ -295,15 +142,17 @@ export class ShardTable {
   }
 
   /**
-   * Returns the recorded response to a request, or undefined if there is none. Returns `'superseded'` if the client has
+   * Returns the recorded result of a request, or undefined if there is none. Returns `'superseded'` if the client has
    * since sent a later request in the same slot.
    */
-  resultOf(id: number, slot: number, sequence: number): Uint8Array | 'superseded' | undefined {
+  resultOf(id: number, slot: number, sequence: number): Result | 'superseded' | undefined {
     const pending = this.get(id)?.lastWrite(slot)?.change.result
-    if (pending?.sequence === sequence) return pending.response
+    if (pending?.sequence === sequence) return pending
     const latest = Math.max(pending?.sequence ?? 0, this.#slots.get(slot)?.sequence ?? 0)
     if (latest !== sequence) return latest > sequence ? 'superseded' : undefined
-    return this.get(id)?.copy.results?.find((result) => result.slot === slot && result.sequence === sequence)?.response
+    for (const result of this.get(id)?.copy.results ?? [])
+      if (result.slot === slot && result.sequence === sequence) return result
+    return undefined
   }
 
   /** Forgets the old results. The caller then looks for expired entries. */
@@ -321,8 +170,8 @@ export class ShardTable {
   }
 
   learnSlot({ slot, sequence, ttlMs }: SlotState): void {
-    if (sequence <= (this.#slots.get(slot)?.sequence ?? 0)) return
-    this.#set(slot, { sequence, forgetAt: this.#now() + ttlMs, bytes: 0, shard: undefined })
+    const known = this.#slots.get(slot)
+    if (sequence > (known?.sequence ?? 0)) this.#advance(slot, known, sequence, ttlMs)
   }
 
   /** @param hasSweep - Whether a sweep for expired entries is scheduled or running. */
@@ -363,32 +212,36 @@ export class ShardTable {
 
   /** Records a result as the latest in its client's slot. Returns false if the slot already has a later request. */
   #register(shard: Shard, { slot, sequence, response }: Result): boolean {
-    if (sequence < (this.#slots.get(slot)?.sequence ?? 0)) return false
-    this.#set(slot, { sequence, forgetAt: this.#now() + RESULT_MS, bytes: response.length, shard })
+    const known = this.#slots.get(slot)
+    if (sequence < (known?.sequence ?? 0)) return false
+    this.#advance(slot, known, sequence, RESULT_MS, shard, response.length)
     return true
   }
 
-  #set(slot: number, latest: Slot): void {
-    this.#dropResult(slot)
-    this.#slots.set(slot, latest)
-    this.expireAt(latest.forgetAt)
-    this.#responseBytes += latest.bytes
+  /** Replaces what is known of a slot, and drops its earlier result. */
+  #advance(slot: number, known: Slot | undefined, sequence: number, ttlMs: number, shard?: Shard, bytes = 0): void {
+    const forgetAt = this.#now() + ttlMs
+    if (known === undefined) this.#slots.set(slot, { sequence, forgetAt, bytes, shard })
+    else {
+      this.#dropResult(slot, known)
+      known.sequence = sequence
+      known.forgetAt = forgetAt
+      known.bytes = bytes
+      known.shard = shard
+    }
+    this.expireAt(forgetAt)
+    this.#responseBytes += bytes
     while (this.#slots.size > MAX_RESULTS || this.#responseBytes > MAX_RESPONSE_BYTES)
       this.#forget(this.#slots.keys().next().value as number)
   }
 
   #forget(slot: number): void {
-    this.#dropResult(slot)
+    this.#dropResult(slot, this.#slots.get(slot) as Slot)
     this.#slots.delete(slot)
   }
 
-  #dropResult(slot: number): void {
-    const { shard, bytes = 0 } = this.#slots.get(slot) ?? {}
-    const copy = shard?.copy
+  #dropResult(slot: number, { shard, bytes }: Slot): void {
     this.#responseBytes -= bytes
-    if (copy?.results === undefined) return
-    const at = copy.results.findIndex((result) => result.slot === slot)
-    if (at >= 0 && copy.results.length === 1) copy.results = undefined
-    else if (at >= 0) copy.results.splice(at, 1)
+    shard?.copy.dropResult(slot)
   }
 }

@@ -94,6 +94,12 @@ export class View implements Ballot {
     return ((this.#holders ??= new Array(MAP_SHARDS))[shard] = this.#lists.get(ids) ?? chosen)
   }
 
+  /** Returns whether the member with an id is among a shard's holders. */
+  isHolder(shard: number, id: number): boolean {
+    for (const holder of this.holdersOf(shard)) if (holder.id === id) return true
+    return false
+  }
+
   /** Returns whether all holders of a shard are among `ids`. */
   isOnlyOn(shard: number, ids: ReadonlySet<number>): boolean {
     return ids.has(this.placement.owner(shard)?.id ?? -1) && this.holdersOf(shard).every(({ id }) => ids.has(id))
