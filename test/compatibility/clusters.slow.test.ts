@@ -3,12 +3,12 @@ import { type ShardedMap, shardedMap } from '../../packages/hearsay/src/plugins.
 import { virtualNetwork } from '../../packages/hearsay/src/testing/index.ts'
 import { sample } from '../support/size.ts'
 import { type ClusterFixture, type DiskImage, KEYS, restoreDisk } from './clusters.ts'
-import { readFixture, recordedVersions } from './fixtures.ts'
+import { readFixture, recordedMapFormats, recordedVersions } from './fixtures.ts'
 
 /** The orders in which the machines boot. The first one starts with the machine that may be out of date. */
 const ORDERS = [['a'], ['ba', 'ab'], ['bca', 'abc', 'acb', 'bac', 'cab', 'cba']]
 
-describe.each(recordedVersions())('the data directories of %s', (version) => {
+describe.each(recordedMapFormats())('the data directories of %s', (version) => {
   const fixtures = readFixture(version, 'clusters.json.gz') as ClusterFixture[]
 
   describe.each(fixtures.map((fixture) => [fixture.title, fixture] as const))('after %s', (_, { disks, entries }) => {
@@ -51,6 +51,24 @@ describe.each(recordedVersions())('the data directories of %s', (version) => {
           )
       },
     )
+  })
+
+  it('keep the keys that stay in their format, and those that are written again', async () => {
+    const { disks, entries } = fixtures.find(({ title }) => title === 'a lost their power') as ClusterFixture
+    const net = virtualNetwork({ plugins: [shardedMap()] })
+    const disk = await restoreDisk(disks.get('a') as DiskImage)
+    let node = await net.createNode({ name: 'a', dataDir: '/data', disk })
+    let map = node.shardedMap<string>('shop')
+    const expected = new Map(entries)
+    for (const [i, key] of KEYS.slice(0, 6).entries()) {
+      await net.settle<unknown>(i % 2 === 0 ? map.set(key, 'newer') : map.delete(key))
+      if (i % 2 === 0) expected.set(key, 'newer')
+      else expected.delete(key)
+    }
+    net.cutPower(node)
+    node = await net.restart(node, { dataDir: '/data' })
+    map = node.shardedMap<string>('shop')
+    expect(await net.settle(Promise.all(KEYS.map((key) => map.get(key))))).toEqual(KEYS.map((key) => expected.get(key)))
   })
 })
 

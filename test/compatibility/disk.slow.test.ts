@@ -32,7 +32,7 @@ import {
   WEEK_MS,
 } from './disk.ts'
 import { AUTH_SESSION, COOKIE, fastifySession, MAPS } from './entry-classes.ts'
-import { CLUSTER_KEY, fixtureFolder, readFixture, recordedVersions } from './fixtures.ts'
+import { CLUSTER_KEY, fixtureFolder, readFixture, recordedMapFormats, recordedVersions } from './fixtures.ts'
 import type { Identities } from './identities.ts'
 import { SAMPLE_VALUES } from './values.ts'
 
@@ -314,7 +314,7 @@ it.for(recordedVersions().filter((version) => version !== '0.6.0'))(
   },
 )
 
-describe.each(recordedVersions())('the entries of %s', (version) => {
+describe.each(recordedMapFormats())('the entries of %s', (version) => {
   const isFirst = version === '0.6.0'
   const expected = {
     log: 'own 0',

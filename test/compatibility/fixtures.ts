@@ -15,6 +15,11 @@ export function recordedVersions(): string[] {
   return readdirSync(fixtureFolder('.')).filter((name) => /^\d+\.\d+\.\d+$/.test(name))
 }
 
+/** Returns the folders that have stored maps. Only builds between 0.7.0 and 0.8.0 have written format 2. */
+export function recordedMapFormats(): string[] {
+  return [...recordedVersions(), 'map-format-2']
+}
+
 /** Reads a JSON file of a release. */
 export function readFixture(version: string, name: string): unknown {
   const bytes = readFileSync(`${fixtureFolder(version)}/${name}`)

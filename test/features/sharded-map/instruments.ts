@@ -42,7 +42,7 @@ export async function instrumented<R>(seed: number, run: () => Promise<R>): Prom
     restoring: 1,
     tenure: 1,
     diskBatchBytes: 1,
-    diskRecordBytes: 0,
+    diskGarbageBytes: 0,
   }
   for (const name of Object.keys(small) as (keyof typeof small)[])
     TUNING[name] = pick([usual, usual, small], random)[name]

@@ -4,7 +4,8 @@ import { candidate, Placement } from '../../../packages/hearsay/src/core/placeme
 import type { RingPeer, ShardOwnership } from '../../../packages/hearsay/src/core/ports.ts'
 import type { StorageWrite } from '../../../packages/hearsay/src/core/record-storage.ts'
 import { RecordingEnv } from '../../../packages/hearsay/src/core/recording-env.ts'
-import { readCopy, type StoredCopy } from '../../../packages/hearsay/src/features/sharded-map/protocol/disk.ts'
+import { ROW_KEYS, RowReader } from '../../../packages/hearsay/src/features/sharded-map/protocol/disk-rows.ts'
+import { readCopy, type StoredCopy } from '../../../packages/hearsay/src/features/sharded-map/protocol/stored-copy.ts'
 import type {
   ReplicationBatch,
   ReplicationEvent,
@@ -305,16 +306,23 @@ export class ScriptedCluster {
     if (parts.length > 0) this.#output.push(`${from.name} → ${to.name}  ${parts.join(', ')}`)
   }
 
-  /** The examples' shards are too small for a log, so each record of a shard is a snapshot. */
   #logDisk(name: string, disk: ScriptedDisk, batch: readonly StorageWrite[]): void {
-    const parts = batch.flatMap(([id, record]) => {
-      const key = this.#keys.get(Number(id))
-      if (key === undefined) return []
-      if (record === undefined) return `drop ${key}`
-      const from = new ByteReader(record.subarray(6)) // after the checksum and the format
-      const [view] = [from.integer('a view'), from.integer('a digest'), from.double('a time')]
-      return `${describe(key, ShardCopy.read(from, ANY_CLOCK).get(key))} in view ${view}`
-    })
+    const parts: string[] = []
+    for (const [storageKey, row] of batch) {
+      if (row === undefined || !storageKey.startsWith(ROW_KEYS.from)) continue
+      for (const reader = new RowReader(row); !reader.isAtEnd; ) {
+        const { kind, shard, body } = reader.next()
+        const key = this.#keys.get(shard)
+        const from = new ByteReader(body)
+        if (key === undefined) continue
+        if (kind === 'drop') parts.push(`drop ${key}`)
+        if (kind === 'step') parts.push(...readRecords(body, ANY_CLOCK).map((step) => this.#describeRecord(step)))
+        if (kind !== 'snapshot') continue
+        const view = from.integer('a view')
+        from.integer('a digest')
+        parts.push(`${describe(key, ShardCopy.read(from, ANY_CLOCK).get(key))} in view ${view}`)
+      }
+    }
     const { latest } = disk.read().history
     if (latest !== disk.view) parts.push(`history up to view ${latest}`)
     disk.view = latest

@@ -180,7 +180,7 @@ describe('a data directory', () => {
     const { disk, start, create } = createHost()
     await (await start()).close()
     expect(decodeUtf8(disk.readFile('/data/version') as Uint8Array)).toBe('1\n')
-    disk.writeFile('/data/version', '3\n')
+    disk.writeFile('/data/version', '4\n')
     await expect(create()).rejects.toMatchObject({
       code: 'ERR_UNSUPPORTED',
       message: expect.stringMatching(/upgrade hearsay, or use another directory$/),

@@ -10,7 +10,7 @@ import { admitFolder, foreignFolderError, readStamp, stampFolder } from './durab
 import { fileWriter, readJson, writeSecretJson } from './json-file.ts'
 
 /** The version of a new directory's layout, and the highest that a feature can require. */
-const VERSION = { first: 1, max: 2 } as const
+const VERSION = { first: 1, max: 3 } as const
 /** Increases when the processes of a release cannot share their votes with those of the previous one. */
 const GENERATION = 2
 /** What belongs to a directory's identity. The identity goes last, so that a crash leaves no copied file under a new one. */

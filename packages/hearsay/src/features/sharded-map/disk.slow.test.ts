@@ -265,14 +265,15 @@ describe('a map with a data directory', () => {
     expect(bytes / keys.length).toBeLessThan(600)
   })
 
-  it('allocates no buffer for each record that it writes', async () => {
+  it('writes no record and allocates no buffer for each key', async () => {
     const servers = new Servers('one host')
     const buffers: ArrayBufferLike[] = []
     const counter = recordObserver(({ buffer }) => buffers.push(buffer))
     const { map } = await servers.start([0], { plugins: [counter] as never })
     buffers.length = 0
     await servers.net.settle(Promise.all(Array.from({ length: 500 }, (_, i) => map.set(`key ${i}`, 'x'.repeat(100)))))
-    expect(buffers.length).toBeGreaterThan(400)
+    expect(buffers.length).toBeGreaterThan(10)
+    expect(buffers.length).toBeLessThan(50)
     expect(new Set(buffers).size).toBeLessThan(20)
   })
 

@@ -6,11 +6,12 @@ import type { Context } from '../../plugin-api/context.ts'
 import type { DataDirectory } from '../../plugin-api/data-directory.ts'
 import type { DiskMonitor } from '../../plugin-api/disk-monitor.ts'
 import type { Finding } from '../../transport/ports.ts'
-import { type Directory, readCopy, type StoredCopy } from './protocol/disk.ts'
+import type { Directory } from './protocol/disk.ts'
 import type { Replication } from './protocol/replication.ts'
+import { readCopy, type StoredCopy } from './protocol/stored-copy.ts'
 
 /** A release that knows only earlier versions of the data directory would take today's shards for damaged ones. */
-const DIRECTORY_VERSION = 2
+const DIRECTORY_VERSION = 3
 /** The name of a copy's folder is its id. */
 const COPY_NAME = /^\d+$/
 /** The file of a copy on a real disk. A simulated disk has only the folder. */

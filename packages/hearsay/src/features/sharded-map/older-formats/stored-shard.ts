@@ -1,12 +1,12 @@
 /** Reads a stored shard of format 1, which versions 0.6.0 and 0.7.0 wrote. */
 import type { Codec } from '../../../plugin-api/codec.ts'
 import { type Change, type Dot, MAX_WRITER, readDot, readFlag, readResult, readStamp } from '../protocol/change.ts'
-import type { StoredRecord } from '../protocol/disk.ts'
 import { Entry, MAX_COPIED_BYTES, readKey } from '../protocol/entry.ts'
 import { labelOf } from '../protocol/label.ts'
 import { Lineage } from '../protocol/lineage.ts'
 import { unpack } from '../protocol/packed.ts'
 import { ShardCopy } from '../protocol/shard-copy.ts'
+import type { StoredRecord } from '../protocol/stored-copy.ts'
 import { labelOlder, OLDER_USES } from './labels.ts'
 
 /** The types of the records in a log. */

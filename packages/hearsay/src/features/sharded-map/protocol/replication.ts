@@ -4,7 +4,7 @@ import { invariant } from '../../../core/invariant.ts'
 import type { Placement } from '../../../core/placement.ts'
 import type { Ballot, ShardOwnership } from '../../../core/ports.ts'
 import { Account } from './budget.ts'
-import { type Directory, Disk, type StoredCopy } from './disk.ts'
+import { type Directory, Disk } from './disk.ts'
 import { DiskFailover } from './disk-failover.ts'
 import { Eviction } from './eviction.ts'
 import { History } from './history.ts'
@@ -28,6 +28,7 @@ import { type Entry, SEGMENTS } from './entry.ts'
 import type { ShardCopy } from './shard-copy.ts'
 import type { OnCommit, Shard } from './shard.ts'
 import { ShardTable } from './shard-table.ts'
+import type { StoredCopy } from './stored-copy.ts'
 import { removeExpired } from './sweep.ts'
 import { afterCleanup } from './tombstones.ts'
 import { isSameHost, type Replica, type View, type ViewMember } from './view.ts'
@@ -35,7 +36,7 @@ import type { ViewChange } from './view-change.ts'
 import { ViewChanger } from './view-changer.ts'
 import { advance, type Work } from './work.ts'
 
-const TIMERS = { tick: 0, step: 1, sweep: 2, reads: 3, shrink: 4 } as const
+const TIMERS = { tick: 0, step: 1, sweep: 2, reads: 3, shrink: 4, disk: 5 } as const
 /**
  * The interval between ticks. Writes that are answered before they are replicated are sent at the next tick, so a
  * backup has them within 100 ms.
@@ -507,7 +508,8 @@ export class Replication implements ReplicatedShards, ReplicaContext {
    */
   attach(copy: StoredCopy, directory: Directory): void {
     const clocks = { wallClock: () => this.owner.wallClock(), time: () => this.time }
-    const owner = { ...this.#linkOwner, ...clocks, id: this.self.id, readOlder: this.owner.readOlder }
+    const wakeAfter = (delayMs: number): void => this.#setTimer(TIMERS.disk, delayMs)
+    const owner = { ...this.#linkOwner, ...clocks, wakeAfter, id: this.self.id, readOlder: this.owner.readOlder }
     this.disk = this.primary.disk = new Disk(copy, directory, this.local, owner)
     this.self = { ...this.self, group: directory.group(), hasDisk: true }
     this.#followQuorum()

@@ -1,4 +1,4 @@
-type Limit = 'batchBytes' | 'windowBytes' | 'diskBatchBytes' | 'diskRecordBytes' | 'stepCost' | 'restoring' | 'tenure'
+type Limit = 'batchBytes' | 'windowBytes' | 'diskBatchBytes' | 'diskGarbageBytes' | 'stepCost' | 'restoring' | 'tenure'
 
 /**
  * Limits that affect only speed. The check `sharded-map` varies them, so that a run with few keys still reaches every
@@ -11,8 +11,8 @@ export const TUNING: Record<Limit, number> = {
   windowBytes: 1024 * 1024,
   /** A batch for the disk takes no more shards once it has this size. */
   diskBatchBytes: 2 * 1024 * 1024,
-  /** The assumed cost of a record on the disk besides its content. */
-  diskRecordBytes: 128,
+  /** However small a stored copy is, its log may have this much garbage before it is compacted. */
+  diskGarbageBytes: 64 * 1024,
   /** The budget of work per turn of the event loop. One unit is the cost of ranking one member for one shard. */
   stepCost: 4096,
   /** How many shards are fetched or restored at once. */
