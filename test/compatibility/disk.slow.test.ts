@@ -362,7 +362,7 @@ describe.each(recordedMapFormats())('the entries of %s', (version) => {
       await using node = await start()
       await node.shardedMap('main').clear({ prefix: 'none' }) // which writes every shard
     }
-    expect(readFileSync(join(dataDir, 'version'), 'utf8')).toBe('2\n')
+    expect(readFileSync(join(dataDir, 'version'), 'utf8')).toBe('3\n')
     await using node = await start()
     await expectClasses((name) => node.shardedMap(name))
   })
