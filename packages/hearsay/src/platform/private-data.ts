@@ -12,6 +12,7 @@ import { readJson } from '../plugin-api/json-file.ts'
 import { parseKey } from '../transport/keyring.ts'
 import { tryLog } from './lifecycle/problems.ts'
 import { CHECK_MS, privateFolder } from './local-peers.ts'
+import { startCommitThread } from './storage/commit-thread.ts'
 import { loadLmdb } from './storage/lmdb-file.ts'
 
 /**
@@ -35,6 +36,7 @@ export async function prepareDataDir(path: string, logger: Logger | undefined): 
     if (isNew && !tryLog(logger, 'info', { path: folder }, 'created the data directory'))
       process.stderr.write(`hearsay: created the data directory ${folder}\n`)
     assertPrivate(folder)
+    if (DATA_FOLDERS.some((name) => existsSync(join(folder, name)))) startCommitThread()
     const keyFiles = [KEY_FILE, ...readdirSync(folder).filter((name) => /^\.keyring-[\da-f]{8}$/.test(name))]
     // Check the entries too. Another user may have created one before the directory's permissions were corrected.
     for (const name of [...keyFiles, 'processes', 'votes', ...DATA_FOLDERS]) assertPrivate(join(folder, name))

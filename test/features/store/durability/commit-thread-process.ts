@@ -1,7 +1,10 @@
 import { execFileSync } from 'node:child_process'
+import { once } from 'node:events'
 import { open, openSync } from 'node:fs'
 import { scheduler } from 'node:timers/promises'
 import { isMainThread, Worker } from 'node:worker_threads'
+import { startCommitThread } from '../../../../packages/hearsay/src/platform/storage/commit-thread.ts'
+import { loadLmdb } from '../../../../packages/hearsay/src/platform/storage/lmdb-file.ts'
 import { LmdbStorage } from '../../../../packages/hearsay/src/platform/storage/lmdb-storage.ts'
 
 /** Runs a scenario in which a storage commits, and prints `done` at its end. */
@@ -38,6 +41,19 @@ const scenarios: Record<string, () => Promise<void>> = {
     const storage = await openStorage()
     process.emit('exit', 0)
     await write(storage)
+  },
+  async early() {
+    await loadLmdb()
+    const started = once(process, 'worker')
+    startCommitThread()
+    await started
+    process.on('worker', () => console.log('a second thread has started'))
+    await write(await openStorage())
+  },
+  async unused() {
+    await loadLmdb()
+    startCommitThread()
+    setTimeout(() => console.log('the thread keeps the process alive'), 5000).unref()
   },
   async worker() {
     if (isMainThread) {

@@ -41,6 +41,14 @@ describe('the commit thread', () => {
     expect(await keysAfter('false exit')).toBe(1)
   })
 
+  it('serves the first storage if it was started in advance', async () => {
+    expect(await keysAfter('early')).toBe(1)
+  })
+
+  it('does not keep the process alive if it was started in advance, and stays unused', async () => {
+    expect(await keysAfter('unused')).toBe(0)
+  })
+
   it('is not needed by a storage in a worker thread, which warns', async () => {
     expect(await keysAfter('worker', /cannot use its commit thread: the node itself runs in a worker thread/)).toBe(1)
   })

@@ -4,6 +4,8 @@ import { scheduler } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { isMainThread, Worker } from 'node:worker_threads'
 import { errorMessage } from 'hearsay-common'
+import { detached } from 'hearsay-common/io'
+import { setTimeout } from 'hearsay-common/node'
 import type { RootDatabaseOptions } from 'lmdb'
 import { type CommitFailure, commitProgram, type CommitRequest, type CommitSetup } from './commit-program.ts'
 import { DELETED, type FileWrite, pack } from './packed-writes.ts'
@@ -18,6 +20,8 @@ export interface ThreadWriter {
 /** The flags in the word that both threads share. */
 const BUSY = 1
 const EXITING = 2
+/** How long a thread that was started in advance waits for its first database. */
+const UNUSED_MS = 10_000
 
 const SOURCE = `const { parentPort, workerData } = require('node:worker_threads')
 ;(${String(commitProgram)})(require, parentPort, workerData)`
@@ -39,6 +43,20 @@ export async function openOnThread(path: string, options: RootDatabaseOptions): 
   } catch (error) {
     warnOfPool(error)
     return undefined
+  }
+}
+
+/**
+ * Starts the commit thread in advance, so that it loads `lmdb` while the node starts. The caller must have loaded
+ * `lmdb` already. The thread does not keep the process alive, and ends if no database is opened soon.
+ */
+export function startCommitThread(): void {
+  if (!isMainThread || running !== undefined) return
+  try {
+    const thread = (running = detached(() => new CommitThread()))
+    detached(() => setTimeout(() => void thread.endIfUnused(), UNUSED_MS).unref())
+  } catch {
+    // Opening a database tries again, and warns.
   }
 }
 
@@ -94,6 +112,7 @@ class CommitThread {
       this.#retire()
       for (const settle of this.#pending.splice(0)) settle({ message })
     })
+    this.#worker.unref()
     process.prependListener('exit', this.#pause) // another listener could end the process at once
   }
 
@@ -111,11 +130,16 @@ class CommitThread {
     )
   }
 
-  async #close(id: number): Promise<void> {
-    if (running === this) await this.#request(['close', id]).catch(() => {})
-    if (--this.#databases > 0) return
+  async endIfUnused(): Promise<void> {
+    if (this.#databases > 0) return
     this.#retire()
     await this.#worker.terminate()
+  }
+
+  async #close(id: number): Promise<void> {
+    if (running === this) await this.#request(['close', id]).catch(() => {})
+    this.#databases--
+    await this.endIfUnused()
   }
 
   #request(message: CommitRequest, transfer?: ArrayBuffer[]): Promise<void> {
