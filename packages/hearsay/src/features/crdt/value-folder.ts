@@ -1,6 +1,7 @@
 import { badOption, ByteReader, ByteWriter, DecodeError, errorMessage, HearsayError, type Steps } from 'hearsay-common'
 import { verified, withChecksum } from '../../codec/index.ts'
 import type { RecordStorage, StorageWrite } from '../../core/record-storage.ts'
+import { RowKeys } from '../../core/row-keys.ts'
 import type { ClosableStorage } from '../../host/host.ts'
 import type { PluginContext } from '../../node/plugin.ts'
 import { diskMonitor } from '../../plugin-api/disk-monitor.ts'
@@ -17,6 +18,7 @@ const FORMAT_VERSION = 1
 /** The folder format version in strict mode, where the rows hold signed deltas. */
 const SIGNED_VERSION = 2
 const HEADER_KEY = '\0crdt'
+const ROW_KEYS = new RowKeys(`${HEADER_KEY}/`, 14)
 /** The approximate storage overhead of a row, in bytes. */
 const ROW_COST = 64
 /** A snapshot replaces the delta log once the log is larger than both this size and the last snapshot. */
@@ -55,7 +57,8 @@ export function savedDeltas(
     throw new Error('it was written before strict mode, so its member must open it once')
   if (!isStrict && header.version !== FORMAT_VERSION) throw new Error('it was written in strict mode')
   const deltas: Uint8Array[] = []
-  for (let row = header.first; row < header.next; row++) deltas.push(verified(rows.get(keyOf(row)), `row ${row}`))
+  for (let row = header.first; row < header.next; row++)
+    deltas.push(verified(rows.get(ROW_KEYS.keyOf(row)), `row ${row}`))
   return deltas
 }
 
@@ -155,7 +158,8 @@ export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
     if (header === undefined) return []
     if (header.version !== version || header.name !== name || header.kind !== kind) return undefined
     return (function* () {
-      for (let row = header.first; row < header.next; row++) yield verified(other.get(keyOf(row)), `row ${row}`)
+      for (let row = header.first; row < header.next; row++)
+        yield verified(other.get(ROW_KEYS.keyOf(row)), `row ${row}`)
     })()
   }
 
@@ -164,7 +168,7 @@ export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
     const { pieces, state } = this.#content as SavedValue<S>
     const version = pieces ? SIGNED_VERSION : FORMAT_VERSION
     for (let row = this.#header.first; row < this.#header.next; row++) {
-      const bytes = verified(storage.get(keyOf(row)), `row ${row}`)
+      const bytes = verified(storage.get(ROW_KEYS.keyOf(row)), `row ${row}`)
       if (pieces === undefined || this.#header.version < version) state.merge(decodeState(type, bytes))
       else pieces.add(yield* verifyPieces(pieces.scope, bytes), (delta) => state.merge(delta))
       if (row === this.#header.first) this.#snapshotBytes = bytes.length
@@ -191,7 +195,7 @@ export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
   /** Like {@link append}, but never replaces the log with a snapshot. */
   appendRow(delta: Uint8Array): void {
     this.#logBytes += delta.length + ROW_COST
-    this.#write([[keyOf(this.#header.next++), withChecksum(delta)]])
+    this.#write([[ROW_KEYS.keyOf(this.#header.next++), withChecksum(delta)]])
   }
 
   get hasFailed(): boolean {
@@ -211,12 +215,13 @@ export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
     let bytes = delta
     this.#logBytes += delta.length + ROW_COST
     if (this.#logBytes > Math.max(this.#snapshotBytes, MIN_COMPACTION_BYTES)) {
-      for (; header.first < header.next; header.first++) batch.push([keyOf(header.first), undefined])
+      for (const removal of ROW_KEYS.removals(header.first, header.next)) batch.push(removal)
+      header.first = header.next
       bytes = replica.encode()
       this.#snapshotBytes = bytes.length
       this.#logBytes = 0
     }
-    batch.push([keyOf(header.next++), withChecksum(bytes)])
+    batch.push([ROW_KEYS.keyOf(header.next++), withChecksum(bytes)])
     this.#write(batch, delta)
   }
 
@@ -291,10 +296,6 @@ export class ValueFolder<S extends CrdtState<S>> implements ValueJournal {
     }
     this.whenSaved(() => this.hasFailed || this.#reserve.clear())
   }
-}
-
-function keyOf(row: number): string {
-  return `\0crdt/${row.toString(16).padStart(14, '0')}`
 }
 
 function encodeHeader({ version, name, kind, first, next }: Header): Uint8Array {

@@ -1,5 +1,6 @@
 import { crc32 } from 'node:zlib'
 import type { StorageWrite } from '../../core/record-storage.ts'
+import { RowKeys } from '../../core/row-keys.ts'
 import { JOURNAL_PREFIX } from './lmdb-codec.ts'
 import { JOURNAL_LAYOUT, LAYOUT, LAYOUT_KEY, type LmdbDatabase } from './lmdb-layout.ts'
 import { corruptError } from './lmdb-pages.ts'
@@ -19,7 +20,8 @@ export const JOURNAL_START: Uint8Array = Uint8Array.of(JOURNAL_PREFIX)
 /** A row fits in one page, because LMDB is slow to find adjacent free pages. */
 const ROW_BYTES = 4000
 const CHECKSUM_BYTES = 4
-const ROW_DIGITS = 12
+/** In the file, they follow `JOURNAL_PREFIX`. */
+const ROW_KEYS = new RowKeys('', 12)
 /** The least that a commit adds to the size of a generation. That limits the number of its rows. */
 const MIN_COMMIT_BYTES = 512
 /** A larger record fills most of its pages anyway. */
@@ -162,7 +164,7 @@ export class Journal {
   /** Yields the content of each row. @throws {RangeError} If one is damaged or missing. */
   *#readRows(): Generator<Uint8Array> {
     for (const { key, value } of this.#database.getRange({ start: JOURNAL_START })) {
-      const row = Number.parseInt(key as string, 16)
+      const row = ROW_KEYS.rowOf(key as string) ?? Number.NaN
       if (this.isEmpty) this.#firstRow = this.#nextRow = row
       const content = value.subarray(CHECKSUM_BYTES)
       if (row !== this.#nextRow++ || !encodeRow(row, content).equals(value))
@@ -184,7 +186,7 @@ function fold({ buffer, nextKey }: Folding, budget: number, into: FileWrite[]): 
 }
 
 function rowKey(row: number): Uint8Array {
-  return Buffer.from(String.fromCharCode(JOURNAL_PREFIX) + row.toString(16).padStart(ROW_DIGITS, '0'))
+  return Buffer.from(String.fromCharCode(JOURNAL_PREFIX) + ROW_KEYS.keyOf(row))
 }
 
 /** The checksum starts from the row's number, so that it also detects a row in another's place. */

@@ -1,7 +1,7 @@
 import { ByteWriter } from 'hearsay-common'
 import type { Ballot } from '../../../core/ports.ts'
 import type { StorageWrite } from '../../../core/record-storage.ts'
-import { type Clocks, rowKey, RowWriter } from './disk-rows.ts'
+import { type Clocks, ROW_KEYS, RowWriter } from './disk-rows.ts'
 import { type LinkRecord, writeRecord } from './records.ts'
 import type { ShardCopy } from './shard-copy.ts'
 import { TUNING } from './work.ts'
@@ -148,7 +148,8 @@ export class DiskLog {
     const maxRows = MAX_REMOVED_ROWS + Math.ceil(this.batchBytes / 1024)
     const end = Math.min(oldest?.[1].row ?? this.#compactedRow, this.#firstRow + maxRows)
     if (end === this.#firstRow) return
-    while (this.#firstRow < end) writes.push([rowKey(this.#firstRow++), undefined])
+    for (const removal of ROW_KEYS.removals(this.#firstRow, end)) writes.push(removal)
+    this.#firstRow = end
     scratch.clear().integer(end)
     this.#rows.append('start', 0, takeScratch(), 0)
   }

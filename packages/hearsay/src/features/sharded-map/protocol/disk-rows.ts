@@ -7,6 +7,7 @@
 import { ByteReader, ByteWriter, DecodeError, Slab } from 'hearsay-common'
 import { crc32 } from '../../../codec/index.ts'
 import type { RecordStorage, StorageWrite } from '../../../core/record-storage.ts'
+import { RowKeys } from '../../../core/row-keys.ts'
 import { SHARD_COUNT } from './shards.ts'
 
 /**
@@ -22,10 +23,10 @@ const KINDS = ['snapshot', 'step', 'drop', 'start'] as const
 export type ItemKind = (typeof KINDS)[number]
 
 /**
- * The range of the rows' keys. It lies between the shards of formats 1 and 2 and the head, so that a running process of
+ * The rows' keys lie between the shards of formats 1 and 2 and the head, so that a running process of
  * an earlier release rejects a copy with a log, instead of finding it empty.
  */
-export const ROW_KEYS = { from: 'a/', to: 'a0' } as const
+export const ROW_KEYS: RowKeys = new RowKeys('a/', 12)
 /**
  * No item starts beyond this offset, and only a row with a single item is longer. A row then fits in one page of LMDB,
  * which is slow to find adjacent free pages, and reading one step costs little.
@@ -34,7 +35,6 @@ export const ROW_BYTES = 4000
 const FORMAT = 3
 const CHECKSUM_BYTES = 4
 const MAX_ITEM_HEADER_BYTES = 16
-const ROW_DIGITS = 12
 /** How many bytes of records are read in one step. */
 export const PAGE_BYTES: number = 64 * 1024
 /** The memory of the records on their way to a storage, which copies what it keeps. */
@@ -106,7 +106,7 @@ export class RowWriter {
     for (const [i, offset] of offsets.entries()) {
       const number = this.#next - offsets.length + i
       if (number < firstRow) continue
-      writes.push([rowKey(number), withChecksum(bytes.subarray(offset, offsets[i + 1]), number)])
+      writes.push([ROW_KEYS.keyOf(number), withChecksum(bytes.subarray(offset, offsets[i + 1]), number)])
     }
     this.#into = new ByteWriter(SLAB)
     this.#offsets = []
@@ -157,18 +157,6 @@ export class RowReader {
     const body = from.raw('an item', from.integer('the length of an item'))
     return { kind: KINDS[tag % KINDS.length] as ItemKind, shard: Math.floor(tag / KINDS.length), writtenAt, body }
   }
-}
-
-/** Returns the storage key of a row. The keys sort in the order of the numbers. */
-export function rowKey(number: number): string {
-  return ROW_KEYS.from + number.toString(16).padStart(ROW_DIGITS, '0')
-}
-
-/** The inverse of {@link rowKey}. @throws {DecodeError} */
-export function rowNumber(key: string): number {
-  const number = Number.parseInt(key.slice(ROW_KEYS.from.length), 16)
-  if (!(number >= 0) || key !== rowKey(number)) throw new DecodeError(`the record ${key} is no row of the log`, 0)
-  return number
 }
 
 /** Encodes a record that starts with its checksum. */

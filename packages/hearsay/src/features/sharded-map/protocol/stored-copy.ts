@@ -12,8 +12,6 @@ import {
   pagesOf,
   ROW_BYTES,
   ROW_KEYS,
-  rowKey,
-  rowNumber,
   RowReader,
   verifyRecord,
 } from './disk-rows.ts'
@@ -156,7 +154,7 @@ export class ShardLoader {
     const number = Math.floor(position / ROW_BYTES)
     let row = this.#rows.get(number)
     if (row === undefined) {
-      row = this.#stored.storage.get(rowKey(number)) as Uint8Array
+      row = this.#stored.storage.get(ROW_KEYS.keyOf(number)) as Uint8Array
       if (row.length <= ROW_BYTES && this.#cachedBytes < MAX_CACHED_BYTES) {
         this.#rows.set(number, row)
         this.#cachedBytes += 4 * LOAD_COST.itemBytes + row.length
@@ -195,8 +193,8 @@ function* indexLog(storage: RecordStorage, positions: Map<number, number[]>): Wo
   let garbageSince = Number.POSITIVE_INFINITY
   for (const page of pagesOf(storage, ROW_KEYS)) {
     for (const [key, record] of page) {
-      const row = rowNumber(key)
-      if (firstRow !== undefined && row !== nextRow) throw missingRow(nextRow)
+      const row = ROW_KEYS.rowOf(key)
+      if (row === undefined || (firstRow !== undefined && row !== nextRow)) throw missingRow(nextRow)
       firstRow ??= row
       nextRow = row + 1
       verifyRecord(record, row)
