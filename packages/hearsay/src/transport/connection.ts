@@ -44,7 +44,6 @@ const TUNNEL_KEY = new Uint8Array(32)
 
 // Scratch space, shared by all nodes in the process.
 const slab = new Slab()
-const prefix = new Uint8Array(2)
 /**
  * Reusable buffers for assembling large encrypted records. Allocating a buffer would cost more than decrypting the
  * record.
@@ -212,10 +211,8 @@ export class Connection implements ResumableListener {
     const parts = this.#cipher?.encrypt(plain) ?? [plain]
     const length = plain.length + (this.#cipher === undefined ? 0 : TAG_BYTES)
     invariant(length <= 0xffff, "a record's length fits in its prefix")
-    prefix[0] = length >> 8
-    prefix[1] = length
-    if (parts.length === 1 || length <= MAX_JOINED_BYTES) return this.#send(slab.concat(prefix, ...parts))
-    this.#send(slab.copy(prefix), true)
+    if (parts.length === 1 || length <= MAX_JOINED_BYTES) return this.#send(joined(length, parts))
+    this.#send(prefixOf(length, 0), true)
     for (const part of parts) this.#send(part, part !== parts.at(-1))
   }
 
@@ -508,6 +505,24 @@ export class Connection implements ResumableListener {
     this.#clearDeadline()
     this.listener.onClose(this, error && { message: error.message, refused: error.refused, isUnanswered })
   }
+}
+
+/** Returns a buffer that starts with a record's length, and has room for some bytes after that. */
+function prefixOf(length: number, room: number): Uint8Array {
+  const bytes = slab.allocate(2 + room)
+  bytes[0] = length >> 8
+  bytes[1] = length
+  return bytes
+}
+
+function joined(length: number, parts: readonly Uint8Array[]): Uint8Array {
+  const bytes = prefixOf(length, length)
+  let at = 2
+  for (const part of parts) {
+    bytes.set(part, at)
+    at += part.length
+  }
+  return bytes
 }
 
 function malformed(reason: string): WireError {

@@ -143,6 +143,7 @@ export class ReceiveQueues implements ReceiveAccount {
    */
   add(id: number, data: Uint8Array, partials: PartialMessages): boolean {
     const queue = this.#queues.get(id) ?? this.#open(id)
+    if (this.isEmpty && this.#deliverAtOnce(queue, data)) return true
     const start = this.#continue(queue, data, partials)
     const reader = new VarintReader(data, start)
     let end = start
@@ -237,12 +238,30 @@ export class ReceiveQueues implements ReceiveAccount {
     const reader = this.#take(queue)
     this.#schedule(queue)
     const size = before - queue.bufferedBytes - MESSAGE_COST
+    this.#deliver(queue, reader, size)
+    return size
+  }
+
+  /** Delivers a frame that is exactly one message, unless the node has a backlog. Returns whether it has. */
+  #deliverAtOnce(queue: ReceiveQueue, data: Uint8Array): boolean {
+    const prefix = new VarintReader(data)
+    const size = prefix.next()
+    if (!(size > 0) || prefix.at + size !== data.length) return false
+    const sender = this.#loop.idleSender(this.#recipient.peer)
+    if (sender === undefined || !this.#recipient.mayDeliver()) return false
+    const startedAt = this.#loop.begin(queue)
+    this.#addCredit(queue, size + MESSAGE_COST)
+    this.#deliver(queue, new VarintReader(compact(data), prefix.at), size)
+    this.#loop.end(sender, startedAt)
+    return true
+  }
+
+  #deliver(queue: ReceiveQueue, reader: VarintReader, size: number): void {
     const steps = this.#accepts(queue, size) ? this.#recipient.deliver(queue.protocol as Protocol, reader) : undefined
-    if (steps === undefined) return size
+    if (steps === undefined) return
     queue.slow = { steps, cost: size }
     this.#addBuffered(queue, size)
     this.#schedule(queue)
-    return size
   }
 
   /** @param isHeld - Whether the recipient will call {@link resume} or {@link discard} later. */

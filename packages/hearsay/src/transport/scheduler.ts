@@ -68,6 +68,31 @@ export class DeliveryLoop {
     sender.queues.add(queue, queue.trafficClass)
   }
 
+  /**
+   * Returns a peer's account if its message may be delivered at once, between {@link begin} and {@link end}: no other
+   * message is waiting, the time budget is not used up, and no rate limit applies.
+   */
+  idleSender(peer: PeerId): Sender | undefined {
+    const isBusy = this.#isYielding || this.#ready.length > 0 || this.#serving !== undefined || this.#isClosed
+    const sender = isBusy || this.#total !== undefined ? undefined : this.#control.senderAt(peer)
+    return sender?.messageBucket === undefined ? sender : undefined
+  }
+
+  /** Returns the time at which the delivery starts. */
+  begin(queue: DeliveryQueue): number {
+    this.#serving = queue
+    return this.#options.host.elapsed()
+  }
+
+  end(sender: Sender, startedAt: number): void {
+    const now = this.#options.host.elapsed()
+    this.#serving = undefined
+    this.#spentMs += now - startedAt
+    this.#control.charge(sender, this.#isRequested ? 0 : now - startedAt, now)
+    this.#isRequested = false
+    if (this.#spentMs >= BUDGET_MS) this.#yield()
+  }
+
   /** Sets the traffic class of the queue that is being delivered. This overrides the sender's choice. */
   classify(trafficClass: number): void {
     if (this.#serving !== undefined && this.#options.storm !== undefined) this.#serving.trafficClass = trafficClass

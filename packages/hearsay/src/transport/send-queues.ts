@@ -38,6 +38,8 @@ const MAX_FRAGMENT_BYTES = 16_384
  */
 const MIN_FRAGMENT_BYTES = 1024
 const MAX_FRAME_HEADER_BYTES = 8
+/** The limits on the messages that skip the queues: their number, and the size of each. Together they fit in one record. */
+const MAX_DIRECT = { messages: 4, bytes: 8192 } as const
 
 class SendQueue {
   readonly id: number
@@ -55,7 +57,10 @@ class SendQueue {
   }
 }
 
-/** Queues the messages for one peer until they are sent, and implements the sender's side of flow control. */
+/**
+ * Keeps the messages for one peer until they are sent, and implements the sender's side of flow control. Without a
+ * backlog, a few small messages go straight into the next record. Classes, turns and budgets apply only to a backlog.
+ */
 export class SendQueues {
   readonly #peer: PeerId
   readonly #backpressure: Backpressure
@@ -63,6 +68,8 @@ export class SendQueues {
   readonly #packets = new Fifo<Outgoing>()
   readonly #queues = new Map<number, SendQueue>()
   readonly #ready = new ClassScheduler<SendQueue>()
+  /** The messages that skip the queues. There are none while any queue has a message. */
+  #direct: Outgoing[] = []
   #packetBytes = 0
   #queuedBytes = 0
   #inFlightBytes = 0
@@ -81,7 +88,7 @@ export class SendQueues {
 
   /** Whether there is nothing to send. */
   get isEmpty(): boolean {
-    return this.#queuedBytes === 0 && this.#packets.length === 0
+    return this.#queuedBytes === 0 && this.#packets.length === 0 && this.#direct.length === 0
   }
 
   /** Whether there is nothing to send, and the peer has confirmed all sent data. */
@@ -91,6 +98,19 @@ export class SendQueues {
 
   /** Queues a message. Returns false if its queue is full. */
   add(outgoing: Outgoing): boolean {
+    const isSmall = outgoing.size <= MAX_DIRECT.bytes && outgoing.queue !== PACKET_QUEUE
+    const hasBacklog = this.#queuedBytes > 0 || this.#packets.length > 0 || this.#direct.length === MAX_DIRECT.messages
+    if (isSmall && !hasBacklog) return this.#direct.push(outgoing) > 0
+    this.#enqueueDirect()
+    return this.#enqueue(outgoing)
+  }
+
+  /** They always fit, because each peer has an allowance of the budget. */
+  #enqueueDirect(): void {
+    if (this.#direct.length > 0) for (const outgoing of this.#direct.splice(0)) this.#enqueue(outgoing)
+  }
+
+  #enqueue(outgoing: Outgoing): boolean {
     const id = outgoing.queue
     if (id === PACKET_QUEUE) {
       if (this.#packets.length >= MAX_QUEUED_PACKETS || !this.#budget.admits(outgoing, this.#packetBytes)) return false
@@ -101,9 +121,8 @@ export class SendQueues {
     }
     const isControl = classOf(id) === CLASSES.control
     if (this.#queuedBytes > MAX_QUEUED_BYTES && !isControl) return false
-    let queue = this.#queues.get(id)
-    if (!this.#budget.admits(outgoing, isControl ? (queue?.queuedBytes ?? 0) : this.#queuedBytes)) return false
-    if (queue === undefined) this.#queues.set(id, (queue = new SendQueue(id, this.#peer)))
+    const queue = this.#queueOf(id)
+    if (!this.#budget.admits(outgoing, isControl ? queue.queuedBytes : this.#queuedBytes)) return false
     if (queue.queuedBytes > maxQueueBytes((outgoing.message as Envelope).protocol)) return false
     queue.messages.push(outgoing)
     this.#budget.add(outgoing)
@@ -114,6 +133,8 @@ export class SendQueues {
 
   /** Appends frames to `record` until the record is full or nothing more may be sent. */
   fill(record: MsgpackWriter): void {
+    if (this.#direct.length > 0 && this.#writeDirect(record)) return
+    this.#enqueueDirect()
     for (let packet = this.#packets.first; packet !== undefined; packet = this.#packets.first) {
       if (packet.size > roomIn(record)) return
       record.byte(FRAME.packet)
@@ -172,6 +193,7 @@ export class SendQueues {
 
   /** Unblocks the senders that are waiting, and returns the unsent messages. The object must not be used afterwards. */
   discard(): Message[] {
+    this.#enqueueDirect()
     const queues = [...this.#queues.values()]
     for (const queue of queues) this.#backpressure.remove(queue)
     const unsent = [...this.#packets, ...queues.flatMap(({ messages }) => [...messages])]
@@ -190,6 +212,29 @@ export class SendQueues {
     }
     const isExact = queuedBytes === this.#queuedBytes && inFlightBytes === this.#inFlightBytes
     invariant(isExact, "a peer's byte totals equal the sums of its send queues")
+    const hasBacklog = this.#queuedBytes > 0 || this.#packets.length > 0
+    invariant(!hasBacklog || this.#direct.length === 0, 'no message overtakes a backlog')
+  }
+
+  #queueOf(id: number): SendQueue {
+    let queue = this.#queues.get(id)
+    if (queue === undefined) this.#queues.set(id, (queue = new SendQueue(id, this.#peer)))
+    return queue
+  }
+
+  /** Writes the direct messages, unless the record or a window may be too full for them. */
+  #writeDirect(record: MsgpackWriter): boolean {
+    const maxBytes = this.#direct.length * (MAX_DIRECT.bytes + MESSAGE_COST)
+    if (roomIn(record) < maxBytes || this.#inFlightBytes + maxBytes > WINDOW_BYTES) return false
+    for (const { queue, size, bytes } of this.#direct) {
+      record.byte(FRAME.data)
+      writeUint(record, queue)
+      record.u16(bytes.length)
+      record.raw(bytes)
+      this.#addInFlight(this.#queueOf(queue), size + MESSAGE_COST)
+    }
+    this.#direct = []
+    return true
   }
 
   #schedule(queue: SendQueue): void {

@@ -26,6 +26,11 @@ const IDLE_MS = 60_000
 const QUIET_MS = 20
 /** A connection counts as busy for this long after a write. A busy connection batches writes until the next turn. */
 const BUSY_MS = 2
+/**
+ * That wait is of no use while each record has only one message. After `lone` such records, only one in `probe` still waits,
+ * to see whether that has changed.
+ */
+const SPARSE = { lone: 4, probe: 16 } as const
 /** How long to hold messages from an unknown or failed sender. The sender may become a live member in that time. */
 const HOLD_MS = 5000
 const HOLD_POLL_MS = 50
@@ -124,6 +129,9 @@ export class Session implements ConnectionListener, Recipient {
   #isFlushScheduled = false
   #flushedAt = Number.NEGATIVE_INFINITY
   #bytesSinceFlush = 0
+  #messagesSinceFlush = 0
+  /** The number of flushes since the last one with several messages. */
+  #loneFlushes = 0
   #mustPing = false
   #mustPong = false
   #mustCredit = false
@@ -169,6 +177,7 @@ export class Session implements ConnectionListener, Recipient {
   send(outgoing: Outgoing): boolean {
     this.#sending ??= new SendQueues(this.peer, this.#pool.backpressure, this.#pool.context.sendBudget)
     if (!this.#sending.add(outgoing)) return false
+    this.#messagesSinceFlush++
     this.#markActive()
     this.expectProgress()
     if (this.isOpen) this.#flushSoon()
@@ -221,6 +230,8 @@ export class Session implements ConnectionListener, Recipient {
       if (needsAck) connection.socket.expectAck()
     } while (this.hasUnsent || this.#mustCredit)
     this.#flushedAt = now
+    this.#loneFlushes = this.#messagesSinceFlush > 1 ? 0 : this.#loneFlushes + 1
+    this.#messagesSinceFlush = 0
     this.#bytesSinceFlush = 0
   }
 
@@ -547,7 +558,8 @@ export class Session implements ConnectionListener, Recipient {
     this.#isFlushScheduled = true
     const idleMs = this.#pool.context.host.now() - this.#flushedAt
     this.#mustCredit ||= idleMs > QUIET_MS // saves an occasional exchange a record of its own
-    this.#pool.flushSoon(this, idleMs > BUSY_MS)
+    const isSparse = this.#loneFlushes >= SPARSE.lone && this.#loneFlushes % SPARSE.probe !== 0
+    this.#pool.flushSoon(this, idleMs > BUSY_MS || isSparse)
   }
 
   /**

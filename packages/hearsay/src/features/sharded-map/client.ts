@@ -404,7 +404,7 @@ export class MapClient {
       batch: request,
     }
     const isPrompt = request.sequence === 0 || request.operations.every(isLazy)
-    attempt.ticket = this.#connections.send(member, this.#service.name, sent, isPrompt, attempt)
+    attempt.ticket = this.#connections.send(this.#service.name, sent, isPrompt, attempt)
     if (attempt.ticket === 0) this.#onReply(attempt, RETRY)
   }
 
@@ -440,13 +440,13 @@ export class MapClient {
     const { request, member } = attempt
     const { key, trace } = request.first
     // A later reply waits for the next batch, because it comes from inside the replication protocol, which is not reentrant.
-    const later = (reply: Reply): void => {
+    const onLater = (reply: Reply): void => {
       this.#answered.push({ attempt, reply })
       this.#scheduleBatch()
     }
     this.#local++
     const storedKey = request.sequence === 0 ? key : copyString(key)
-    const reply = this.#service.serveKey(storedKey, request, member, trace, later)
+    const reply = this.#service.serveKey(storedKey, request, trace, { from: member, reply: onLater })
     if (reply !== undefined) this.#onReply(attempt, reply)
   }
 
@@ -582,7 +582,7 @@ export class MapClient {
     request.state = 'finished'
     if (request.timer !== undefined) this.#backingOff.delete(request)
     this.#timers.clear(request.timer)
-    for (const { member, ticket } of request.attempts) this.#connections.cancel(member, ticket)
+    for (const { ticket } of request.attempts) this.#connections.cancel(ticket)
     if (sequence > 0) this.#freeIds.push({ slot, sequence })
     if (request.openCalls > 0) for (const call of request.calls) call.request = undefined
     this.#rounds.onFinished(request)

@@ -2,16 +2,19 @@ import { DecodeError } from 'hearsay-common'
 import type { PeerId } from '../../core/env.ts'
 import type { MountedProtocol, PluginContext } from '../../node/plugin.ts'
 import { appendReply, appendRequest, type Items, type KeyRequest, MAX_ITEMS, readItems } from './items.ts'
+import type { Answer, Origin } from './protocol/protocol.ts'
 import { MAP_PROTOCOL, MAP_TAGS, type MapEvent, MapLayer, type MapMessage } from './protocol/requests.ts'
 import { capacityAfter, join, Rope } from './protocol/rope.ts'
-import { INTERRUPTED, RETRY, type Reply } from './reply.ts'
-import { Timers } from './timers.ts'
+import { INTERRUPTED, RETRY, type Reply, served } from './reply.ts'
+import { type Timer, Timers } from './timers.ts'
 import { valueBytesOf } from './wire.ts'
 
 /** The approximate memory of a request or a reply, apart from its payload. */
 const ITEM_BYTES = 256
 /** A message takes no more items once it has this size. */
 const MESSAGE_BYTES = MAX_ITEMS * ITEM_BYTES
+/** The longest time for which a confirmation waits for another item. */
+const CONFIRM_MS = 1000
 /** After sending this much, a connection waits until the transport has room. */
 const BURST_BYTES = 256 * 1024
 /**
@@ -24,12 +27,30 @@ const MAX_QUEUED_BYTES = { send: 32 * 2 ** 20, serve: 64 * 2 ** 20, answer: 128 
 export interface Server {
   /** Runs `action`, in which any number of requests can be served. */
   batch(action: () => void): void
-  /** Returns the reply if it is ready at once, and otherwise passes it to `later`. An announcement has none. */
-  serve(request: KeyRequest, from: string, later: (reply: Reply) => void): Reply | undefined
+  /** Returns the reply if it is ready at once, and otherwise passes it to the caller. An announcement has none. */
+  serve(request: KeyRequest, caller: Caller): Reply | undefined
+}
+
+/** Who waits for the reply to a request. */
+export interface Caller {
+  /** The name of the member. */
+  readonly from: string
+  /** Set if the request has come over a connection, so that a backup could answer it too. */
+  readonly remote?: RemoteCaller
+  reply(reply: Reply): void
+}
+
+/** A request that has come over a connection. */
+export interface RemoteCaller extends Caller, Origin {
+  readonly peer: PeerId
+  /** Sends a reply with the next message, or after a while. It is needed only if a backup's answer has been lost. */
+  confirm(reply: Reply): void
 }
 
 /** A request that waits for a member's reply. */
 export interface Attempt {
+  /** The member that has been asked. */
+  readonly member: string
   /** Gets `INTERRUPTED` if the connection is lost. */
   onReply(reply: Reply): void
 }
@@ -52,7 +73,7 @@ interface Outgoing {
 class Connection {
   readonly peer: PeerId
   readonly name: string
-  readonly attempts = new Map<number, Attempt>()
+  readonly instance: number
   outbox: Outgoing[] = []
   /** The sum of the `bytes` in the outbox. */
   queuedBytes = 0
@@ -68,11 +89,56 @@ class Connection {
   answeredId = 0
   /** Since when the member has sent nothing although it owes an immediate reply (see `promptId`), or Infinity. */
   silentSince = Number.POSITIVE_INFINITY
-  isGone = false
+  /** `waiting` is for an outbox that has only confirmations, and `blocked` for one that waits for the transport. */
+  state: 'idle' | 'waiting' | 'due' | 'blocked' | 'gone' = 'idle'
 
-  constructor(peer: PeerId, name: string) {
+  constructor(peer: PeerId, name: string, instance: number) {
+    this.instance = instance
     this.peer = peer
     this.name = name
+  }
+}
+
+/** Appends a reply to a connection's outbox. */
+type SendReply = (connection: Connection, map: string, id: number, reply: Reply, kind: ReplyKind) => void
+/** A `relayed` reply is for a request to another member, and a `confirming` one is in no hurry. */
+type ReplyKind = 'direct' | 'relayed' | 'confirming'
+
+class IncomingRequest implements RemoteCaller {
+  readonly requestId: number
+  readonly #connection: Connection
+  readonly #map: string
+  readonly #send: SendReply
+
+  constructor(connection: Connection, map: string, requestId: number, send: SendReply) {
+    this.requestId = requestId
+    this.#connection = connection
+    this.#map = map
+    this.#send = send
+  }
+
+  get from(): string {
+    return this.#connection.name
+  }
+
+  get peer(): PeerId {
+    return this.#connection.peer
+  }
+
+  get caller(): number {
+    return this.#connection.instance
+  }
+
+  get remote(): RemoteCaller {
+    return this
+  }
+
+  reply(reply: Reply): void {
+    this.#send(this.#connection, this.#map, this.requestId, reply, 'direct')
+  }
+
+  confirm(reply: Reply): void {
+    this.#send(this.#connection, this.#map, this.requestId, reply, 'confirming')
   }
 }
 
@@ -87,8 +153,10 @@ export class Connections {
   readonly #serverOf: (map: string) => Server | undefined
   readonly #byName = new Map<string, Connection>()
   readonly #byPeer = new Map<PeerId, Connection>()
+  readonly #attempts = new Map<Ticket, Attempt>()
   #due: Connection[] = []
-  #isFlushDue = false
+  /** Set while a connection may be `waiting`. */
+  #confirmTimer: Timer | undefined
   #lastId = 0
 
   constructor(context: PluginContext, serverOf: (map: string) => Server | undefined) {
@@ -102,18 +170,21 @@ export class Connections {
     mounted.on('connection-lost', ({ peer }) => this.#onLost(peer, false))
     mounted.on('member-gone', ({ member }) => this.#onLost(member.peer, true))
     mounted.on('timeout', ({ key }) => this.timers.onTimeout(key))
-    context.hook('closing', this.#flush)
+    context.hook('closing', () => {
+      this.#sendConfirmations()
+      this.#flush()
+    })
   }
 
   /**
    * Sends a request. Returns 0 if the member is gone, or too much is waiting for it.
    * @param isPrompt - Whether the member can answer by itself, so that a delay shows that it is slow.
    */
-  send(member: string, map: string, request: KeyRequest, isPrompt: boolean, attempt: Attempt): Ticket {
+  send(map: string, request: KeyRequest, isPrompt: boolean, attempt: Attempt): Ticket {
     const id = ++this.#lastId
-    const connection = this.#append(member, map, id, request)
+    const connection = this.#append(attempt.member, map, id, request)
     if (connection === undefined) return 0
-    connection.attempts.set(id, attempt)
+    this.#attempts.set(id, attempt)
     if (!isPrompt) return id
     connection.promptId = id
     if (connection.silentSince === Number.POSITIVE_INFINITY) connection.silentSince = this.#context.host.now()
@@ -126,8 +197,17 @@ export class Connections {
   }
 
   /** Ignores the reply to a request. The request may still run. */
-  cancel(member: string, ticket: Ticket): void {
-    this.#byName.get(member)?.attempts.delete(ticket)
+  cancel(ticket: Ticket): void {
+    this.#attempts.delete(ticket)
+  }
+
+  /** Answers the callers of writes that their owners have relayed to this node. */
+  answer(map: string, answers: readonly Answer[]): void {
+    for (const { peer, caller, requestId, response } of answers) {
+      const connection = peer === undefined ? undefined : (this.#byPeer.get(peer) ?? this.#open(peer))
+      if (peer === undefined) this.#onReply(requestId, served(response), undefined)
+      else if (connection?.instance === caller) this.#sendReply(connection, map, requestId, served(response), 'relayed')
+    }
   }
 
   /** Returns for how long a member has failed to answer, in milliseconds. */
@@ -140,6 +220,7 @@ export class Connections {
     const connection = this.#byName.get(member) ?? this.#open(this.#mounted.peers.peerOf(member))
     if (connection === undefined || connection.queuedBytes > MAX_QUEUED_BYTES.send) return undefined
     appendRequest(this.#itemsFor(connection, map, request.key.length + valueBytesOf(request.batch)), id, request)
+    this.#flushSoon(connection)
     return connection
   }
 
@@ -150,7 +231,7 @@ export class Connections {
   #open(peer: PeerId | undefined): Connection | undefined {
     const name = peer !== undefined && this.#mounted.peers.includes(peer) ? this.#mounted.peers.nameOf(peer) : undefined
     if (name === undefined) return undefined
-    const connection = new Connection(peer as PeerId, name)
+    const connection = new Connection(peer as PeerId, name, this.#mounted.peers.instanceOf(peer as PeerId) ?? 0)
     this.#byName.set(name, connection)
     this.#byPeer.set(connection.peer, connection)
     return connection
@@ -160,15 +241,19 @@ export class Connections {
     const connection = this.#byPeer.get(from) ?? this.#open(from)
     const { requests = [], replies = [] } = (connection && this.#decode(join(items))) ?? {}
     if (connection === undefined) return
-    for (const { id } of replies) connection.answeredId = Math.max(connection.answeredId, id)
+    for (const { id, isRelayed } of replies) if (!isRelayed) connection.answeredId = Math.max(connection.answeredId, id)
     connection.silentSince =
       connection.answeredId < connection.promptId ? this.#context.host.now() : Number.POSITIVE_INFINITY
     if (requests.length > 0) this.#serveAll(connection, map, requests)
-    for (const { id, reply } of replies) {
-      const attempt = connection.attempts.get(id)
-      connection.attempts.delete(id)
-      attempt?.onReply(reply)
-    }
+    for (const { id, reply, isRelayed } of replies) this.#onReply(id, reply, isRelayed ? undefined : connection.name)
+  }
+
+  /** @param member - The member that must have been asked, unless the reply is relayed. */
+  #onReply(id: Ticket, reply: Reply, member: string | undefined): void {
+    const attempt = this.#attempts.get(id)
+    if (attempt === undefined || (member ?? attempt.member) !== attempt.member) return
+    this.#attempts.delete(id)
+    attempt.onReply(reply)
   }
 
   #decode(bytes: Uint8Array): Items | undefined {
@@ -185,36 +270,37 @@ export class Connections {
     const server = this.#serverOf(map) ?? CLOSED
     server.batch(() => {
       for (const request of requests) {
-        const { id } = request
-        const answer = (reply: Reply): void => this.#answer(connection, map, id, reply)
+        const caller = new IncomingRequest(connection, map, request.id, this.#sendReply)
         if (connection.queuedBytes > MAX_QUEUED_BYTES.answer) this.#context.countDrop('ERR_OVERLOADED')
-        else if (connection.queuedBytes > MAX_QUEUED_BYTES.serve) answer(RETRY)
         else {
-          const reply = server.serve(request, connection.name, answer)
-          if (reply !== undefined) answer(reply)
+          const reply = connection.queuedBytes > MAX_QUEUED_BYTES.serve ? RETRY : server.serve(request, caller)
+          if (reply !== undefined) caller.reply(reply)
         }
       }
     })
   }
 
-  #answer(connection: Connection, map: string, id: number, reply: Reply): void {
+  readonly #sendReply: SendReply = (connection, map, id, reply, kind) => {
+    if (connection.state === 'gone') return
     const payloadBytes = reply.outcomes.length + (reply.found?.value.length ?? 0)
-    if (!connection.isGone) appendReply(this.#itemsFor(connection, map, payloadBytes), id, reply)
+    appendReply(this.#itemsFor(connection, map, payloadBytes), id, reply, kind === 'relayed')
+    if (kind === 'confirming') this.#flushLater(connection)
+    else this.#flushSoon(connection)
   }
 
   #onLost(peer: PeerId, isGone: boolean): void {
     const connection = this.#byPeer.get(peer)
     if (connection === undefined) return
-    const attempts = [...connection.attempts.values()]
-    connection.attempts.clear()
+    const attempts = [...this.#attempts].filter(([, { member }]) => member === connection.name)
+    for (const [id] of attempts) this.#attempts.delete(id)
     connection.promptId = 0
     if (isGone) {
-      connection.isGone = true
+      connection.state = 'gone'
       connection.outbox = []
       this.#byPeer.delete(peer)
       if (this.#byName.get(connection.name) === connection) this.#byName.delete(connection.name)
     }
-    for (const attempt of attempts) attempt.onReply(INTERRUPTED)
+    for (const [, attempt] of attempts) attempt.onReply(INTERRUPTED)
   }
 
   /**
@@ -223,19 +309,32 @@ export class Connections {
    */
   #itemsFor(connection: Connection, map: string, payloadBytes: number): Rope {
     const { outbox } = connection
-    if (outbox.length === 0) this.#due.push(connection)
     let message = lastOf(outbox, map)
     if (message === undefined || message.bytes >= MESSAGE_BYTES || payloadBytes >= MESSAGE_BYTES / 2)
       outbox.push((message = { map, items: new Rope(capacityAfter(connection.lastLength)), bytes: 0 }))
     message.bytes += ITEM_BYTES + payloadBytes
     connection.queuedBytes += ITEM_BYTES + payloadBytes
-    if (!this.#isFlushDue) this.#context.host.afterCallback(this.#flush)
-    this.#isFlushDue = true
     return message.items
   }
 
+  #flushSoon(connection: Connection): void {
+    if (connection.state !== 'idle' && connection.state !== 'waiting') return
+    connection.state = 'due'
+    if (this.#due.push(connection) === 1) this.#context.host.afterCallback(this.#flush)
+  }
+
+  #flushLater(connection: Connection): void {
+    if (connection.queuedBytes >= MESSAGE_BYTES) return this.#flushSoon(connection)
+    if (connection.state === 'idle') connection.state = 'waiting'
+    this.#confirmTimer ??= this.timers.set(this.#context.host.now(), CONFIRM_MS, this.#sendConfirmations, undefined)
+  }
+
+  readonly #sendConfirmations = (): void => {
+    this.#confirmTimer = undefined
+    for (const connection of this.#byPeer.values()) if (connection.state === 'waiting') this.#flushSoon(connection)
+  }
+
   readonly #flush = (): void => {
-    this.#isFlushDue = false
     if (this.#due.length > 0) this.#context.run(this.#transmitAll)
   }
 
@@ -247,6 +346,7 @@ export class Connections {
 
   #transmit(connection: Connection): void {
     const { peer, outbox } = connection
+    if (connection.state === 'gone') return
     while (outbox.length > 0 && connection.burstBytes < BURST_BYTES) {
       const { map, items, bytes } = outbox.shift() as Outgoing
       connection.queuedBytes -= bytes
@@ -254,6 +354,7 @@ export class Connections {
       connection.lastLength = items.ownLength
       this.#mounted.layer.send(peer, { tag: MAP_TAGS.exchange, map, items: items.toPieces() })
     }
+    connection.state = outbox.length > 0 ? 'blocked' : 'idle'
     if (outbox.length > 0) void this.#resume(connection)
   }
 

@@ -13,7 +13,7 @@ import type { ShardedMapEvents } from './api.ts'
 import { readOlderShard } from './older-formats/stored-shard.ts'
 import { type DiskState, MapFindings } from './findings.ts'
 import type { MapDirectory } from './map-directory.ts'
-import type { ReplicationEvent } from './protocol/protocol.ts'
+import type { Answer, ReplicationEvent } from './protocol/protocol.ts'
 import type { ReplicatedShards } from './protocol/replicated-shards.ts'
 import type { Replication } from './protocol/replication.ts'
 import type { ReplicationLayer } from './protocol/replication-layer.ts'
@@ -40,6 +40,8 @@ export interface HolderOptions {
   /** Set if this node stores the map on disk. `directory` may be used only after `admission` has resolved. */
   readonly storage: { readonly directory: MapDirectory; readonly admission: Promise<void> } | undefined
   readonly codec: Codec<unknown>
+  /** Answers the callers of relayed writes. */
+  answer(answers: readonly Answer[]): void
   onStop(): void
 }
 
@@ -140,6 +142,7 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     else if (event.type === 'evicted-count') this.problems.onFull('is full, and forgets the lowest counts')
     else if (event.type === 'nearly-full') this.problems.onNearlyFull()
     else if (event.type === 'foreign') this.#onForeign()
+    else if (event.type === 'answers') this.options.answer(event.answers)
     else this.#scheduleProgress()
   }
 

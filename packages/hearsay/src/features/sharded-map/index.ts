@@ -128,7 +128,8 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
         const map = maps.get(reader.text('a map name'))
         const request = { key: readKey(reader), trace: undefined, needsMerge: false, batch: readBatch(reader) }
         const { promise, resolve } = Promise.withResolvers<Reply>()
-        const reply = map === undefined ? RETRY : map.holder.batch(() => map.service.serve(request, from, resolve))
+        const reply =
+          map === undefined ? RETRY : map.holder.batch(() => map.service.serve(request, { from, reply: resolve }))
         const writer = new ByteWriter()
         writeReply(writer, reply ?? (await promise))
         return writer.toBytes()
@@ -158,6 +159,7 @@ export function shardedMap(...none: []): Plugin<ShardedMapApi> {
                 admission: voting.openDirectory().then(async () => void (await closing)),
               },
               codec: format,
+              answer: (answers) => connections.answer(name, answers),
               onStop() {
                 if (directory !== undefined) closing = Promise.all([closing, directory.close()])
                 maps.delete(name)

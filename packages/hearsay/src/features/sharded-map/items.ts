@@ -6,7 +6,7 @@ import { type Batch, readBatch, writeBatch } from './wire.ts'
 
 /** The most items in one message. */
 export const MAX_ITEMS = 256
-const FLAGS = { isReply: 1, needsMerge: 2, isTraced: 4, all: 7 } as const
+const FLAGS = { isReply: 1, needsMerge: 2, isTraced: 4, isRelayed: 8, all: 15 } as const
 
 /** The operations on one key. */
 export interface KeyRequest {
@@ -18,10 +18,10 @@ export interface KeyRequest {
   readonly batch: Batch
 }
 
-/** The content of a message. A reply has the id of its request. */
+/** The content of a message. A reply has the id of its request, which was sent to another member if it `isRelayed`. */
 export interface Items {
   readonly requests: (KeyRequest & { readonly id: number })[]
-  readonly replies: { readonly id: number; readonly reply: Reply }[]
+  readonly replies: { readonly id: number; readonly reply: Reply; readonly isRelayed: boolean }[]
 }
 
 /** Appends a request to a message. */
@@ -34,9 +34,9 @@ export function appendRequest(into: ByteWriter, id: number, { key, trace, needsM
 }
 
 /** Appends a reply to a message. */
-export function appendReply(into: ByteWriter, id: number, reply: Reply): void {
+export function appendReply(into: ByteWriter, id: number, reply: Reply, isRelayed: boolean): void {
   into.integer(id)
-  into.byte(FLAGS.isReply)
+  into.byte(FLAGS.isReply | (isRelayed ? FLAGS.isRelayed : 0))
   writeReply(into, reply)
 }
 
@@ -48,7 +48,8 @@ export function readItems(bytes: Uint8Array): Items {
     if (count === MAX_ITEMS) from.fail('a message has too many items')
     const id = from.integer('an id')
     const flags = from.integer('the flags of an item', 0, FLAGS.all)
-    if (flags & FLAGS.isReply) items.replies.push({ id, reply: readReply(from) })
+    if (flags & FLAGS.isReply)
+      items.replies.push({ id, reply: readReply(from), isRelayed: (flags & FLAGS.isRelayed) !== 0 })
     else {
       const key = readKey(from)
       const trace = flags & FLAGS.isTraced ? from.text('a trace context') : undefined

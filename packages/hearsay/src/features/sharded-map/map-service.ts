@@ -10,7 +10,7 @@ import {
 } from '../../plugin-api/codec.ts'
 import { HANDLERS } from '../ring/index.ts'
 import { AnnouncedWrites } from './announced-writes.ts'
-import type { Server } from './connections.ts'
+import type { Caller, RemoteCaller, Server } from './connections.ts'
 import { applyCount, type Count, encodeSum, encodeTotal, RecentCounts, usesOf } from './count.ts'
 import type { Holder } from './holder.ts'
 import type { KeyRequest } from './items.ts'
@@ -22,6 +22,7 @@ import { prefixOf } from './protocol/eviction-order.ts'
 import { isSession, labelAfter } from './protocol/label.ts'
 import { type Packed, unpackBriefly } from './protocol/packed.ts'
 import type { LocalShard, ReplicatedShards } from './protocol/replicated-shards.ts'
+import type { OnCommit } from './protocol/shard.ts'
 import { shardOf } from './protocol/shards.ts'
 import { afterDeletion, MIGRATION_MS } from './protocol/tombstones.ts'
 import {
@@ -145,23 +146,17 @@ export class MapService implements Server {
     throw badOption(`cannot increment a key of ${this.subject}, because its value is not a number`)
   }
 
-  serve({ key, trace, needsMerge, batch }: KeyRequest, from: string, later: (reply: Reply) => void): Reply | undefined {
-    if (needsMerge && !this.#shards.hasMergedWith(from, shardOf(key))) return RETRY
-    return this.serveKey(key, batch, from, unpackTraceContext(trace), later)
+  serve({ key, trace, needsMerge, batch }: KeyRequest, caller: Caller): Reply | undefined {
+    if (needsMerge && !this.#shards.hasMergedWith(caller.from, shardOf(key))) return RETRY
+    return this.serveKey(key, batch, unpackTraceContext(trace), caller)
   }
 
   /** Like {@link serve}, for a request that needs no merge. */
-  serveKey(
-    key: string,
-    batch: Batch,
-    from: string,
-    traceContext: TraceContext | undefined,
-    later: (reply: Reply) => void,
-  ): Reply | undefined {
-    if (batch.operations.length === 0) return void this.announce(key, batch, from)
+  serveKey(key: string, batch: Batch, traceContext: TraceContext | undefined, caller: Caller): Reply | undefined {
+    if (batch.operations.length === 0) return void this.announce(key, batch, caller.from)
     if (batch.sequence === 0 && this.#announced.isAwaited(key)) return RETRY
-    if (!HANDLERS.hasSubscribers) return this.#serve(key, batch, later)
-    return void this.#serveTraced(key, batch, from, traceContext).then(later, later.bind(undefined, INTERRUPTED))
+    if (!HANDLERS.hasSubscribers) return this.#serve(key, batch, caller)
+    return void this.#serveTraced(key, batch, traceContext, caller)
   }
 
   /** See {@link AnnouncedWrites}. */
@@ -169,17 +164,21 @@ export class MapService implements Server {
     if (key.length <= MAX_KEY_LENGTH) this.#announced.add(key, batch, from)
   }
 
-  #serveTraced(key: string, batch: Batch, from: string, traceContext: TraceContext | undefined): Promise<Reply> {
+  #serveTraced(key: string, batch: Batch, traceContext: TraceContext | undefined, caller: Caller): void {
     const { node, ownership } = this.#holder.context
+    const { from } = caller
     const run = (): Promise<Reply> =>
       new Promise((resolve) => {
-        const reply = this.#serve(key, batch, resolve)
+        const reply = this.#serve(key, batch, { from, reply: resolve })
         if (reply !== undefined) resolve(reply)
       })
-    return HANDLERS.trace({ node, ring: ownership.ring, key: '', from, traceContext }, run)
+    HANDLERS.trace({ node, ring: ownership.ring, key: '', from, traceContext }, run).then(
+      (reply) => caller.reply(reply),
+      () => caller.reply(INTERRUPTED),
+    )
   }
 
-  #serve(key: string, batch: Batch, later: (reply: Reply) => void): Reply | undefined {
+  #serve(key: string, batch: Batch, caller: Caller): Reply | undefined {
     const shards = this.#shards
     const id = shardOf(key)
     const operation = batch.sequence === 0 ? batch.operations[0] : undefined
@@ -190,12 +189,14 @@ export class MapService implements Server {
       const isLost = shards.isOverdue && shards.availabilityOf(id) === 'unavailable'
       return isLost ? failure(this.#holder.problems.unavailable()) : RETRY
     }
-    const reply = operation ? this.#readAsOwner(shard, key, operation) : this.#write(shard, key, batch)
+    const relayedBefore = shard.relayed
+    const reply = operation ? this.#readAsOwner(shard, key, operation) : this.#write(shard, key, batch, caller.remote)
     if (!isFinal(reply) || reply.status === STATUSES.failed) return reply
     this.#holder.context.counters.served++
+    if (shard.relayed > relayedBefore) return undefined // the backup answers
     const skipsCommit = operation ? shards.failedDiskOf(shard) !== undefined : batch.operations.every(isLazy)
     if (skipsCommit || !shard.hasPending) return reply
-    shard.afterPending(replyAfter(reply, later))
+    shard.afterPending(replyAfter(reply, caller))
     return undefined
   }
 
@@ -216,7 +217,7 @@ export class MapService implements Server {
   }
 
   /** Runs a request that writes, unless it has run before or must not run now. */
-  #write(shard: LocalShard, key: string, batch: Batch): Reply {
+  #write(shard: LocalShard, key: string, batch: Batch, remote: RemoteCaller | undefined): Reply {
     const shards = this.#shards
     const { slot, sequence, operations } = batch
     const recorded = this.#resultOf(shard.id, slot, sequence)
@@ -231,15 +232,22 @@ export class MapService implements Server {
     if (failedDisk !== undefined && needsCommit && isFirstAttempt) return failure(this.#diskError(failedDisk))
     // A read-only view never confirms its copies. Even a write that changes nothing may rest on one that no disk has.
     if (needsCommit && !shard.hasPending) return RETRY
-    const reply = served(recorded?.response ?? this.#run(key, shard, batch, isLazyBatch, failedDisk))
+    const reply = served(recorded?.response ?? this.#run(key, shard, batch, failedDisk, remote))
     this.#announced.onServed(key, batch)
     if (operations.some(isUse)) shards.onRead(shard.id, key)
     return reply
   }
 
   /** Runs a request as one change. It stops early if the responses get too large to be kept for a retry. */
-  #run(key: string, shard: LocalShard, batch: Batch, isLazyBatch: boolean, failedDisk: string | undefined): string {
+  #run(
+    key: string,
+    shard: LocalShard,
+    batch: Batch,
+    failedDisk: string | undefined,
+    remote: RemoteCaller | undefined,
+  ): string {
     const { slot, sequence, operations, isRetry } = batch
+    const isLazyBatch = operations.every(isLazy)
     const shards = this.#shards
     const isInMemory = isLazyBatch && failedDisk !== undefined && operations.every(isCount)
     if (!isInMemory) this.#evictFor(key, shard, operations)
@@ -294,7 +302,9 @@ export class MapService implements Server {
       result: { slot, sequence, response },
       startsAfter: 0,
     }
-    shards.write(shard, change, undefined, mode)
+    if (remote === undefined || isLazyBatch || !shards.mayRelay(shard, remote.peer))
+      shards.write(shard, change, undefined, mode)
+    else shards.write(shard, change, confirmAfter(response, remote, shards), 'relayed', remote)
     return response
   }
 
@@ -456,8 +466,18 @@ export class MapService implements Server {
   }
 }
 
-function replyAfter(reply: Reply, later: (reply: Reply) => void): (isCommitted: boolean) => void {
-  return (isCommitted) => later(isCommitted ? reply : INTERRUPTED)
+function replyAfter(reply: Reply, caller: Caller): OnCommit {
+  return (isCommitted) => caller.reply(isCommitted ? reply : INTERRUPTED)
+}
+
+/** The backup answers a relayed write. The owner's reply matters only if that answer is lost, or the backup is. */
+function confirmAfter(response: string, caller: RemoteCaller, shards: ReplicatedShards): OnCommit {
+  const { view } = shards
+  return (isCommitted) => {
+    if (!isCommitted) caller.reply(INTERRUPTED)
+    else if (shards.view === view) caller.confirm(served(response))
+    else caller.reply(served(response))
+  }
 }
 
 function isUse({ type }: Operation): boolean {

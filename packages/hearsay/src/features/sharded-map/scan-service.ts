@@ -28,6 +28,8 @@ const ENTRIES = new ByteWriter(SLAB)
 export async function serveScan(holder: Holder, request: ScanRequest, from: string): Promise<Uint8Array> {
   const { host, run } = holder.context
   await new Promise<void>((resolve) => host.defer(resolve)) // or a scan of this node's own keys would starve its I/O
+  const relayed = run(() => awaitRelayed(holder, request.shards))
+  if (relayed.length > 0) await Promise.all(relayed)
   if (holder.isClosed) return NOTHING
   host.reportLag()
   const page = new PageBuilder(holder, request)
@@ -39,6 +41,16 @@ export async function serveScan(holder: Holder, request: ScanRequest, from: stri
     throw problems.unavailable()
   if (host.now() - holder.lastLossAt < request.strictMs) throw problems.lostMeanwhile()
   return (await Promise.all(page.deletions)).includes(false) ? NOTHING : response
+}
+
+/** Waits for the pending writes whose callers may have been answered before the scan began. */
+function awaitRelayed({ shards }: Holder, ids: Iterable<number>): Promise<boolean>[] {
+  const waits: Promise<boolean>[] = []
+  for (const id of shards.pending.writes > 0 ? ids : []) {
+    const shard = shards.local.get(id)
+    if (shard !== undefined && shard.relayed > 0) waits.push(new Promise((resolve) => shard.afterPending(resolve)))
+  }
+  return waits
 }
 
 class PageBuilder {

@@ -223,7 +223,8 @@ export class Eviction {
         if (isFree) found.push({ shard: shard.id, key, version, uses, usedAt, size })
       }
     }
-    const amountOf = ({ copy }: Shard): number => copy.segmentBytes[segment] ?? copy.tombstones
+    const amountOf = ({ copy }: Shard): number =>
+      segment === SEGMENTS.tombstones ? copy.tombstones : copy.bytesIn(segment)
     let left = SHARD_COUNT
     for (; left > 0 && found.length < SAMPLE.size; left--) {
       const shard = this.#table.get((this.#hand = (this.#hand + 1) % SHARD_COUNT))

@@ -1,11 +1,12 @@
 import type { ByteReader, ByteWriter } from 'hearsay-common'
-import { type Change, type Dot, readDot } from './change.ts'
+import { type Change, type Dot, readDot, writeDot } from './change.ts'
 import type { Clock } from './entry.ts'
 
 /** A lineage remembers this many owners. A copy that is older than all of them counts as changed on another side. */
 const MAX_OWNERS = 16
 /** The most owners that are accepted from another member. A merge keeps those of both copies until the next owner writes. */
 const MAX_RECEIVED = 1024
+const NONE: readonly Dot[] = []
 
 /**
  * The owners that have run clients' writes on a copy, like the timelines of PostgreSQL. It tells whether one copy of a
@@ -19,8 +20,11 @@ export class Lineage {
    * Otherwise 0.
    */
   startsAfter = 0
-  /** A flat list of pairs, oldest first: a writer id, and the version of that writer's last write. No id is repeated. */
-  #owners: number[] = []
+  /** The last write, whose version is 0 if there was none. */
+  #writer = 0
+  #version = 0
+  /** The last write of each earlier owner, oldest first. No writer id is repeated. */
+  #earlier: readonly Dot[] = NONE
 
   /** @param owners - The last write of each owner, oldest first. */
   static of(owners: readonly Dot[], writtenIn: number, startsAfter: number): Lineage {
@@ -31,7 +35,7 @@ export class Lineage {
       versions.set(writer, highest)
     }
     const lineage = new Lineage()
-    lineage.#owners = ([] as number[]).concat(...[...versions].slice(-MAX_RECEIVED)) // without spare capacity
+    lineage.#setOwners([...versions].slice(-MAX_RECEIVED).map(([writer, version]) => ({ writer, version })))
     lineage.writtenIn = writtenIn
     lineage.startsAfter = startsAfter
     return lineage
@@ -47,12 +51,11 @@ export class Lineage {
 
   /** Its version is 0 if no client has written. */
   get lastWrite(): Dot {
-    return { writer: this.#owners.at(-2) ?? 0, version: this.#owners.at(-1) ?? 0 }
+    return { writer: this.#writer, version: this.#version }
   }
 
   get owners(): Dot[] {
-    const owners = this.#owners
-    return owners.flatMap((writer, i) => (i % 2 === 0 ? { writer, version: owners[i + 1] as number } : []))
+    return this.#isEmpty() ? [] : [...this.#earlier, this.lastWrite]
   }
 
   /** Returns whether the copy has had a write, and so also all that came before that. */
@@ -61,23 +64,34 @@ export class Lineage {
   }
 
   add(write: Change): void {
-    const last = this.#owners.length - 2
-    if (last < 0) this.startsAfter = write.startsAfter ?? 0
+    const isFirst = this.#isEmpty()
+    if (isFirst) this.startsAfter = write.startsAfter ?? 0
     this.writtenIn = write.view
-    if (last >= 0 && this.#owners[last] === write.writer) this.#owners[last + 1] = write.version
-    else this.#owners = Lineage.of([...this.owners.slice(1 - MAX_OWNERS), write], 0, 0).#owners
+    if (isFirst || write.writer === this.#writer) {
+      this.#writer = write.writer
+      this.#version = write.version
+    } else this.#setOwners(Lineage.of([...this.owners.slice(1 - MAX_OWNERS), write], 0, 0).owners)
   }
 
   clone(): Lineage {
-    const clone = Object.assign(new Lineage(), this)
-    clone.#owners = [...this.#owners]
-    return clone
+    return Lineage.of(this.owners, this.writtenIn, this.startsAfter)
   }
 
   write(into: ByteWriter): void {
-    into.integer(this.#owners.length / 2)
-    for (const number of this.#owners) into.integer(number)
+    const { owners } = this
+    into.integer(owners.length)
+    for (const owner of owners) writeDot(into, owner)
     into.integer(this.writtenIn)
     into.integer(this.startsAfter)
+  }
+
+  #isEmpty(): boolean {
+    return this.#version === 0 && this.#earlier.length === 0
+  }
+
+  #setOwners(owners: readonly Dot[]): void {
+    this.#writer = owners.at(-1)?.writer ?? 0
+    this.#version = owners.at(-1)?.version ?? 0
+    this.#earlier = owners.length > 1 ? owners.slice(0, -1) : NONE
   }
 }

@@ -7,6 +7,8 @@ import { TUNING } from './work.ts'
 
 const NO_RECORDS = new Uint8Array(0)
 const MAX_GROWING_BYTES = 32 * 1024
+/** A write is relayed only this soon after another. On a quiet link, the late acknowledgment would be an extra message. */
+const RELAY_WITHIN_MS = 20
 /**
  * The ticks between two probes of a stalled link. A member that has never answered usually has not opened its end yet,
  * and sends a probe of its own when it does.
@@ -32,8 +34,10 @@ export interface Participant extends Proposal {
  * - `quiet`: the backups get the write at once, but hear of the commit only with the next message. This is for keys
  *   that are read with `peek`, which does not wait for commits.
  * - `lazy`: the client gets its response before the commit, and the write is sent to the backups at the next tick.
+ * - `relayed`: the only backup gets the write at once, and answers the client. The owner hears of that with the
+ *   backup's next message.
  */
-export type WriteMode = 'normal' | 'quiet' | 'lazy'
+export type WriteMode = 'normal' | 'quiet' | 'lazy' | 'relayed'
 
 /** A write, as a link sees it. */
 export interface SentWrite {
@@ -67,8 +71,11 @@ interface Batch {
   /** The writes that wait only until the member has received them. */
   receipts?: SentWrite[]
   copyBytes: number
-  /** Whether the batch has only lazy writes. Such a batch and its acknowledgment wait for the next tick or message. */
-  isLazy: boolean
+  /**
+   * One of `BATCH_KINDS`. A batch is `lazy` if it has only lazy writes, and then waits for the next tick or message. It is
+   * `relayed` if its other writes are, and otherwise `plain`.
+   */
+  kind: number
 }
 
 /**
@@ -131,6 +138,7 @@ export class Link {
   #due: number | undefined = BATCH_KINDS.probe
   #isAckOwed = false
   #stalledTicks = 0
+  #lastWriteAt = Number.NEGATIVE_INFINITY
 
   constructor(owner: LinkOwner, id: number, { peer, name, instance }: Pick<Link, 'peer' | 'name' | 'instance'>) {
     this.#owner = owner
@@ -145,6 +153,12 @@ export class Link {
     return this.isClosed || this.#copyBytes < TUNING.windowBytes / 2
   }
 
+  /** Whether a write should be relayed now: others have just been sent, and the member has kept up with them. */
+  get suitsRelay(): boolean {
+    const isFlowing = this.#stalledTicks < 2 && this.backlog < TUNING.windowBytes / 4 && !this.isClosed
+    return isFlowing && this.#owner.elapsed() - this.#lastWriteAt <= RELAY_WITHIN_MS
+  }
+
   /** Whether the link needs calls of {@link onTick}. */
   get isActive(): boolean {
     return (
@@ -155,19 +169,21 @@ export class Link {
   send(record: LinkRecord, write?: SentWrite): void {
     if (this.isClosed) return
     if (this.#open === undefined || this.#open.records.length >= TUNING.batchBytes) {
-      const isLazy = this.#open === undefined
+      const kind = this.#open === undefined ? BATCH_KINDS.lazy : BATCH_KINDS.plain
       this.#open = {
         sequence: ++this.sequence,
         records: new Rope(capacityAfter(this.#lastLength)),
         writes: [],
         copyBytes: 0,
-        isLazy,
+        kind,
       }
       this.#unacknowledged.push(this.#open)
     }
     const { sequence, records, writes } = this.#open
     const { length } = records
-    writeRecord(records, record, this.#owner.elapsed())
+    const now = this.#owner.elapsed()
+    writeRecord(records, record, now)
+    if (write !== undefined) this.#lastWriteAt = now
     const added = records.length - length
     this.backlog += added
     if (record.type === 'copy' || record.type === 'fetched') {
@@ -179,8 +195,8 @@ export class Link {
       this.#unstored.push(sent)
       this.#uncommitted.push(sent)
     }
-    this.#open.isLazy &&= write?.mode === 'lazy' && this.#owner.wakeLater()
-    if (!this.#open.isLazy) this.#owner.wake()
+    this.#open.kind = this.#kindWith(this.#open.kind, write?.mode)
+    if (this.#open.kind !== BATCH_KINDS.lazy) this.#owner.wake()
     if (added >= MAX_GROWING_BYTES) this.#open = undefined // the member can then keep it without a copy
   }
 
@@ -198,7 +214,8 @@ export class Link {
 
   /** Returns whether a message carries the batch that this node expects next. */
   isNext({ to, sequence, kind }: BatchHeader): boolean {
-    return to === this.id && (kind === BATCH_KINDS.plain || kind === BATCH_KINDS.lazy) && sequence === this.received + 1
+    const hasRecords = kind === BATCH_KINDS.plain || mayBeAcknowledgedLate(kind)
+    return to === this.id && hasRecords && sequence === this.received + 1
   }
 
   /**
@@ -238,7 +255,7 @@ export class Link {
   /** Tells the member that a batch has arrived, and that its writes are stored, if it has any. */
   acknowledge({ kind, sequence }: BatchHeader, hasWrites: boolean): void {
     if (hasWrites) this.#stored = sequence
-    if (kind === BATCH_KINDS.lazy && this.#owner.wakeLater()) this.#isAckOwed = true
+    if (mayBeAcknowledgedLate(kind) && this.#owner.wakeLater()) this.#isAckOwed = true
     else this.notify()
   }
 
@@ -247,7 +264,7 @@ export class Link {
    * owed an acknowledgment without sending any.
    */
   onTick(): number {
-    const lazyBytes = this.#open?.isLazy === true ? this.#open.records.length : 0
+    const lazyBytes = this.#open?.kind === BATCH_KINDS.lazy ? this.#open.records.length : 0
     if (this.#advanceFinal() || this.#isAckOwed || lazyBytes > 0) this.notify()
     // A member that has given up its keys may never store the writes that have committed without it.
     while (this.#unstored.first?.writes.every(({ state }) => state !== 'pending') === true) this.#unstored.shift()
@@ -262,13 +279,14 @@ export class Link {
     const sent = this.#sent
     while (this.remoteId !== 0 && sent.batches < this.#unacknowledged.length && sent.bytes < TUNING.windowBytes) {
       const batch = this.#unacknowledged[sent.batches] as Batch
-      if (batch === this.#open && this.#due === undefined && (batch.isLazy || this.#mayGrow(batch))) break
+      if (batch === this.#open && this.#due === undefined && (batch.kind === BATCH_KINDS.lazy || this.#mayGrow(batch)))
+        break
       sent.batches++
       sent.bytes += batch.records.length
       if (batch === this.#open) this.#open = undefined
       this.#lastLength = batch.records.ownLength
       if (this.#due === BATCH_KINDS.plain) this.#due = undefined
-      this.#transmit(batch.isLazy ? BATCH_KINDS.lazy : BATCH_KINDS.plain, batch.sequence, batch.records.toPieces())
+      this.#transmit(batch.kind, batch.sequence, batch.records.toPieces())
     }
     if (this.#due !== undefined)
       this.#transmit(this.#due, this.#due === BATCH_KINDS.probe ? this.acknowledged + sent.batches : 0, NO_RECORDS)
@@ -283,10 +301,17 @@ export class Link {
     this.#uncommitted.clear()
   }
 
+  /** Returns the kind of a batch after a record has been added. Only a write has a mode. */
+  #kindWith(kind: number, mode: WriteMode | undefined): number {
+    if (kind === BATCH_KINDS.plain) return kind
+    if (mode === 'relayed') return BATCH_KINDS.relayed
+    return mode === 'lazy' && this.#owner.wakeLater() ? kind : BATCH_KINDS.plain
+  }
+
   /** Returns whether the open batch should wait for the acknowledgment of the one before it, as in Nagle's algorithm. */
   #mayGrow({ records }: Batch): boolean {
     const before = this.#unacknowledged[this.#sent.batches - 1]
-    return before?.isLazy === false && records.length < MAX_GROWING_BYTES && this.#owner.isBusy()
+    return before?.kind === BATCH_KINDS.plain && records.length < MAX_GROWING_BYTES && this.#owner.isBusy()
   }
 
   #transmit(kind: number, sequence: number, records: Pieces): void {
@@ -311,4 +336,8 @@ export class Link {
     }
     return isNews
   }
+}
+
+function mayBeAcknowledgedLate(kind: number): boolean {
+  return kind === BATCH_KINDS.lazy || kind === BATCH_KINDS.relayed
 }

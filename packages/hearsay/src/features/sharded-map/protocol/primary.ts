@@ -3,6 +3,7 @@ import type { Placement } from '../../../core/placement.ts'
 import type { Disk } from './disk.ts'
 import type { Outages } from './history.ts'
 import type { Link, Participant, WriteMode } from './link.ts'
+import type { Origin } from './protocol.ts'
 import type { Offer } from './records.ts'
 import { type Change, isNewer, MAX_WRITER, type Stamp } from './change.ts'
 import { lacks, mergeDiverged } from './merge.ts'
@@ -125,7 +126,7 @@ export class Primary {
    * a backup may already have them.
    */
   demote(shard: Shard): void {
-    this.#abortWrites(shard, shard.pending?.some(({ mode }) => mode === 'lazy') === true) // those have been acknowledged
+    this.#abortWrites(shard, shard.pending?.some(mayBeAnswered) === true)
     shard.enter('backup')
     shard.backups = []
     shard.writer = undefined
@@ -150,17 +151,21 @@ export class Primary {
     return { view: shard.preparedIn, writer: shard.writer, version }
   }
 
-  write(shard: Shard, change: Change, onCommit?: OnCommit, mode: WriteMode = 'normal'): void {
+  write(shard: Shard, change: Change, onCommit?: OnCommit, mode: WriteMode = 'normal', origin?: Origin): void {
     const { id, latest: base, backups } = shard
     invariant(change.version >= base.version, 'the version of a shard never decreases')
     const { disk } = this
+    invariant(
+      mode !== 'relayed' || (backups.length === 1 && disk === undefined),
+      'a relayed write waits only for one backup',
+    )
     // A write of a read-only view commits only with the mark of a later view.
     const awaited = this.isReadOnly ? Number.POSITIVE_INFINITY : backups.length + 1
     const write = new Write(shard, change, mode, awaited, this.#commit)
     write.onCommit = onCommit
     shard.push(write)
     this.#countPending(write, 1)
-    const record = { type: 'change', shard: id, base, change } as const
+    const record = { type: 'change', shard: id, base, change, origin } as const
     for (const link of backups)
       if (this.isExcused(link)) link.sendUnstored(record, write)
       else link.send(record, write)
@@ -392,6 +397,11 @@ export class Primary {
     if (state === 'committed') this.#table.apply(shard, write.change)
     write.notify()
   }
+}
+
+/** Returns whether a pending write's caller may already have its response, so that the write must not be undone. */
+function mayBeAnswered({ mode }: Write): boolean {
+  return mode === 'lazy' || mode === 'relayed'
 }
 
 /** Returns the links to a shard's other holders. */

@@ -1,3 +1,4 @@
+import type { PeerId } from '../../../core/env.ts'
 import { type Field, FLAG, repeatedText, UINT } from '../../../core/fields.ts'
 import type { Protocol } from '../../../core/protocol.ts'
 import { PIECES, type Pieces } from './rope.ts'
@@ -6,9 +7,10 @@ import { PIECES, type Pieces } from './rope.ts'
 export const REPLICATION_TAGS = { batch: 0 } as const
 /**
  * The kinds of message on a link. A `probe` asks the receiver for a reply. That reply is a `resend` if the receiver has
- * missed earlier batches. A `lazy` batch may be acknowledged late, because its writes have already been answered.
+ * missed earlier batches. A `lazy` batch may be acknowledged late, because its writes have already been answered. So may a
+ * `relayed` one, because the receiver answers them.
  */
-export const BATCH_KINDS = { plain: 0, probe: 1, resend: 2, lazy: 3 } as const
+export const BATCH_KINDS = { plain: 0, probe: 1, resend: 2, lazy: 3, relayed: 4 } as const
 
 /** The position of a batch on its link. */
 export interface BatchHeader {
@@ -42,6 +44,20 @@ export interface ReplicationBatch {
   readonly records: Pieces
 }
 
+/** A request that its caller is waiting for. */
+export interface Origin {
+  /** The instance of the caller. */
+  readonly caller: number
+  readonly requestId: number
+}
+
+/** The response to a relayed write. */
+export interface Answer extends Origin {
+  /** The caller's address, or undefined if this node is the caller. */
+  readonly peer: PeerId | undefined
+  readonly response: string
+}
+
 /** The types of the replication layer's events. */
 export const REPLICATION_EVENTS = [
   'send-due',
@@ -57,6 +73,7 @@ export const REPLICATION_EVENTS = [
   'diverged',
   'loss',
   'gave-up',
+  'answers',
 ] as const
 
 /** The events of the replication layer. */
@@ -80,6 +97,8 @@ type ReplicationChange =
   | { readonly type: 'evicted-session' | 'evicted-count' | 'nearly-full' }
   /** This node has dropped the keys of a shard, because a member's copy of it was changed apart from this node's. */
   | { readonly type: 'diverged'; readonly member: string }
+  /** This node has stored relayed writes, and must answer their callers. */
+  | { readonly type: 'answers'; readonly answers: readonly Answer[] }
   /** Some keys were only on these members, which are gone. */
   | { readonly type: 'loss'; readonly members: readonly string[] }
   /** After a stop of all members, the map starts without the disks of these. */

@@ -15,6 +15,7 @@ import {
   writeStamp,
 } from './change.ts'
 import { type Clock, readKey } from './entry.ts'
+import type { Origin } from './protocol.ts'
 import { ShardCopy } from './shard-copy.ts'
 import { SHARD_COUNT } from './shards.ts'
 import { type Replica, readReplica, writeReplica } from './view.ts'
@@ -68,7 +69,14 @@ export type LinkRecord =
   | { readonly type: 'fetch' | 'drop'; readonly shard: number }
   /** `fetched` answers a `fetch`, and `copy` replaces the receiver's copy. */
   | { readonly type: 'fetched' | 'copy'; readonly shard: number; readonly copy: ShardCopy }
-  | { readonly type: 'change'; readonly shard: number; readonly base: Dot; readonly change: Change }
+  /** With an `origin`, the write is relayed: the receiver answers that request with the change's result. */
+  | {
+      readonly type: 'change'
+      readonly shard: number
+      readonly base: Dot
+      readonly change: Change
+      readonly origin?: Origin | undefined
+    }
   /** A client has read a key. */
   | { readonly type: 'used'; readonly shard: number; readonly key: string }
   | ({ readonly type: 'evict' } & Victim)
@@ -87,20 +95,29 @@ const TYPES = [
   'evict',
   'searched',
 ] as const
+const CHANGE = TYPES.indexOf('change')
+/** The code of a `change` with an origin. It is never stored. */
+const RELAYED = TYPES.length
 /** The limit on the offset at which a record starts in a batch. It bounds the number of records per batch. */
 const MAX_OFFSET = TUNING.batchBytes
 const MAX_STORED_IDS = 65_536
 
 /** Writes a record, with TTLs that count from `now`. */
 export function writeRecord(into: ByteWriter, record: LinkRecord, now: number): void {
-  into.integer(TYPES.indexOf(record.type))
   if (record.type !== 'change') return writeControl(into, record, now)
+  const { origin } = record
+  into.integer(origin === undefined ? CHANGE : RELAYED)
+  if (origin !== undefined) {
+    into.integer(origin.caller)
+    into.integer(origin.requestId)
+  }
   into.integer(record.shard)
   writeDot(into, record.base)
   writeChange(into, record.change, now)
 }
 
 function writeControl(into: ByteWriter, record: Exclude<LinkRecord, { readonly type: 'change' }>, now: number): void {
+  into.integer(TYPES.indexOf(record.type))
   if ('shard' in record) into.integer(record.shard)
   if ('key' in record) into.text(record.key)
   if (record.type === 'proposal') {
@@ -135,9 +152,11 @@ export function readRecords(bytes: Uint8Array, clock: Clock): LinkRecord[] {
 
 /** @throws {DecodeError} */
 export function readRecord(from: ByteReader, clock: Clock): LinkRecord {
-  const type = TYPES[from.integer('a type of record', 0, TYPES.length - 1)] as LinkRecord['type']
+  const code = from.integer('a type of record', 0, RELAYED)
+  const type = TYPES[code] ?? 'change'
   if (type !== 'change') return readControl(from, type, clock)
-  return { type, shard: readShardId(from), base: readDot(from, clock), change: readChange(from, clock) }
+  const origin = code === RELAYED ? { caller: from.integer('a caller'), requestId: from.integer('an id') } : undefined
+  return { type, shard: readShardId(from), base: readDot(from, clock), change: readChange(from, clock), origin }
 }
 
 function readShardId(from: ByteReader): number {

@@ -37,7 +37,7 @@ export interface ReplicationOwner
 }
 
 /** The events that carry nothing but the map's ring. */
-export type PlainEvent = Exclude<ReplicationEvent['type'], 'diverged' | 'loss' | 'gave-up'>
+export type PlainEvent = Exclude<ReplicationEvent['type'], 'diverged' | 'loss' | 'gave-up' | 'answers'>
 
 /** What `Replication` shares with the parts of the protocol. */
 export interface ReplicaContext {

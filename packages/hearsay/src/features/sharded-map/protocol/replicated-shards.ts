@@ -1,9 +1,11 @@
+import type { PeerId } from '../../../core/env.ts'
 import type { Account } from './budget.ts'
 import type { Eviction } from './eviction.ts'
 import type { Link, WriteMode } from './link.ts'
 import type { Availability, Primary } from './primary.ts'
 import type { Change, Stamp } from './change.ts'
 import type { Entry } from './entry.ts'
+import type { Origin } from './protocol.ts'
 import type { OnCommit, Shard } from './shard.ts'
 import type { ShardTable } from './shard-table.ts'
 import type { View, ViewMember } from './view.ts'
@@ -18,6 +20,7 @@ export interface LocalShard
     | 'keys'
     | 'acknowledgedEntries'
     | 'hasPending'
+    | 'relayed'
     | 'isCommitted'
     | 'afterPending'
     | 'hasRemoved'
@@ -98,8 +101,13 @@ export interface ReplicatedShards {
   open(id: number): LocalShard | undefined
   /** Returns the stamp for the next change of an open shard. */
   nextStamp(shard: LocalShard): Stamp
-  /** Changes an open shard on all of its holders. */
-  write(shard: LocalShard, change: Change, onCommit?: OnCommit, mode?: WriteMode): void
+  /** Returns whether the backup of an open shard can answer a member's write, which saves a message. */
+  mayRelay(shard: LocalShard, caller: PeerId): boolean
+  /**
+   * Changes an open shard on all of its holders.
+   * @param origin - Set exactly if the mode is `relayed`.
+   */
+  write(shard: LocalShard, change: Change, onCommit?: OnCommit, mode?: WriteMode, origin?: Origin): void
   /** Removes expired or evicted entries from an open shard. */
   remove(shard: LocalShard, keys: readonly string[], mode?: WriteMode): void
 }

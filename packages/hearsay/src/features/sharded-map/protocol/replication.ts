@@ -11,8 +11,10 @@ import { History } from './history.ts'
 import { Link, type LinkOwner, type Participant, type WriteMode } from './link.ts'
 import { type Availability, Primary } from './primary.ts'
 import {
+  type Answer,
   BATCH_KINDS,
   type BatchHeader,
+  type Origin,
   REPLICATION_TAGS,
   type ReplicationBatch,
   type ReplicationEvent,
@@ -344,7 +346,8 @@ export class Replication implements ReplicatedShards, ReplicaContext {
     if (!isOwner && !this.isReadable(id, allowsPending)) return false
     const shard = this.local.get(id)
     if (allowsPending || shard === undefined) return shard?.get(key)
-    return isOwner && this.#isUnconfirmed(shard) ? false : shard.acknowledged(key)
+    const mayBeAnswered = shard.relayed > 0 && shard.lastWrite(key) !== undefined
+    return mayBeAnswered || (isOwner && this.#isUnconfirmed(shard)) ? false : shard.acknowledged(key)
   }
 
   readShard(id: number): Shard | undefined | false {
@@ -378,10 +381,17 @@ export class Replication implements ReplicatedShards, ReplicaContext {
     return this.primary.nextStamp(shard)
   }
 
-  write(shard: Shard, change: Change, onCommit?: OnCommit, mode?: WriteMode): void {
+  mayRelay({ backups, isCommitted }: Shard, caller: PeerId): boolean {
+    const backup = backups[0]
+    if (backup === undefined || backups.length > 1 || this.disk !== undefined || !isCommitted) return false
+    const isSteady = this.change.phase === 'settled' && this.status.state === 'normal' && this.links.has(caller)
+    return isSteady && backup.participant?.replica.hasDisk === false && backup.suitsRelay
+  }
+
+  write(shard: Shard, change: Change, onCommit?: OnCommit, mode?: WriteMode, origin?: Origin): void {
     const mayHaveRival = shard.latest.version === 0 && !this.isOrdered
     const startsAfter = mayHaveRival ? this.recovery.givenUpView : 0
-    this.primary.write(shard, startsAfter > 0 ? { ...change, startsAfter } : change, onCommit, mode)
+    this.primary.write(shard, startsAfter > 0 ? { ...change, startsAfter } : change, onCommit, mode, origin)
     if (this.local.growth > 0) this.#onGrowth() // without backups or a disk, no flush follows
   }
 
@@ -596,10 +606,31 @@ export class Replication implements ReplicatedShards, ReplicaContext {
     const isLazy = header.kind === BATCH_KINDS.lazy
     for (const record of records) if (!this.#onRecord(link, record, isLazy)) return void this.#replaceLink(link)
     const hasWrites = records.some(isChange)
+    if (hasWrites) this.#answerRelayed(records)
     if (hasWrites && this.disk !== undefined) this.disk.afterStored(link.acknowledge.bind(link, header, true), isLazy)
     else if (isNext) link.acknowledge(header, hasWrites)
     if (hasWrites && this.hasDiskFailed) link.notify() // the owner may wait only for the receipt
     if (!this.#mustShed && this.#isNearlyFatal()) this.#startShedding()
+  }
+
+  /** Answers the callers of the relayed writes among some records, which are now on both of their holders. */
+  #answerRelayed(records: readonly LinkRecord[]): void {
+    const answers: Answer[] = []
+    let link: Link | undefined
+    for (const record of records) {
+      if (record.type !== 'change' || record.origin === undefined || record.change.result === undefined) continue
+      const { caller, requestId } = record.origin
+      const isOwn = caller === this.owner.instance
+      if (!isOwn && link?.instance !== caller) link = linkTo(this.change.participants, caller)
+      if (isOwn || link !== undefined)
+        answers.push({
+          caller,
+          requestId,
+          peer: isOwn ? undefined : link?.peer,
+          response: record.change.result.response,
+        })
+    }
+    if (answers.length > 0) this.env.emit({ type: 'answers', ring: this.ownership.ring, answers })
   }
 
   onTimer(kind: number): void {
@@ -746,7 +777,8 @@ export class Replication implements ReplicatedShards, ReplicaContext {
     const shard = local.open(record.shard)
     if (shard.state !== 'backup') primary.demote(shard)
     if (record.type === 'change' && !shard.copy.isAt(record.base)) return false
-    shard.changedIn = link.received
+    const isCommitted = record.type === 'change' && record.origin !== undefined
+    if (!isCommitted) shard.changedIn = link.received
     if (record.type !== 'change') this.disk?.onChange(shard.id, isLazy)
     else this.disk?.onWrite(record, isLazy)
     if (record.type === 'change') local.apply(shard, record.change)

@@ -49,8 +49,8 @@ export class ShardCopy implements Stamp {
   results: Result[] | undefined
   /** The approximate memory of the entries, in bytes. */
   bytes = 0
-  /** The parts of `bytes`, by `SEGMENTS`. */
-  readonly segmentBytes: number[] = [0, 0, 0, 0, 0, 0]
+  /** The part of `bytes` that is never evicted. */
+  keptBytes = 0
   /** The number of entries that have a value. */
   size = 0
   /** The highest version with which an import has written an entry of this copy, or 0. It is not stored. */
@@ -58,6 +58,8 @@ export class ShardCopy implements Stamp {
   /** No entry expires earlier than this. */
   nextExpiry: number = Number.POSITIVE_INFINITY
   #entries: Map<string, Entry> | undefined
+  /** The other parts of `bytes`, by `SEGMENTS`, once there has been any. */
+  #evictableBytes: number[] | undefined
 
   /** @param entries - If a key is repeated, the later entry counts. */
   static of(fields: CopyFields, entries: Iterable<readonly [string, Entry]>): ShardCopy {
@@ -95,6 +97,11 @@ export class ShardCopy implements Stamp {
 
   get entries(): Iterable<[string, Entry]> {
     return this.#entries ?? []
+  }
+
+  /** Returns the memory of the entries in a segment other than the tombstones. */
+  bytesIn(segment: number): number {
+    return segment === SEGMENTS.kept ? this.keptBytes : (this.#evictableBytes?.[segment] ?? 0)
   }
 
   get(key: string): Entry | undefined {
@@ -194,6 +201,7 @@ export class ShardCopy implements Stamp {
 
   #count({ segment }: Entry, bytes: number): void {
     this.bytes += bytes
-    if (segment !== SEGMENTS.tombstones) (this.segmentBytes[segment] as number) += bytes
+    if (segment === SEGMENTS.kept) this.keptBytes += bytes
+    else if (segment !== SEGMENTS.tombstones) ((this.#evictableBytes ??= [0, 0, 0, 0, 0])[segment] as number) += bytes
   }
 }

@@ -4,6 +4,7 @@ import { INDEX_BYTES, SEGMENTS, sizeOf, withIndex } from './entry.ts'
 import { endsSession } from './label.ts'
 import { Shard } from './shard.ts'
 import { ShardCopy } from './shard-copy.ts'
+import { SHARD_COUNT } from './shards.ts'
 
 /** The most results that a member keeps for retries. A client needs one result per concurrent write. */
 const MAX_RESULTS = 1_000_000
@@ -44,7 +45,9 @@ export class ShardTable {
   view = 0
   /** The earliest expiry that has been seen since the last sweep began. */
   nextExpiry: number = Number.POSITIVE_INFINITY
+  /** The shards in the order in which they were opened, and the same by their ids, which is faster to look up. */
   readonly #shards = new Map<number, Shard>()
+  readonly #byId: (Shard | undefined)[] = []
   readonly #slots = new Map<number, Slot>()
   readonly #now: () => number
   readonly #onExpiring: () => void
@@ -81,13 +84,11 @@ export class ShardTable {
   }
 
   get(id: number): Shard | undefined {
-    return this.#shards.get(id)
+    return this.#byId[id]
   }
 
   open(id: number): Shard {
-    let shard = this.#shards.get(id)
-    if (shard === undefined) this.#shards.set(id, (shard = new Shard(id, this.view)))
-    return shard
+    return this.#byId[id] ?? this.#add(new Shard(id, this.view))
   }
 
   apply(shard: Shard, change: Change): void {
@@ -139,6 +140,7 @@ export class ShardTable {
     this.#count(shard, -1)
     shard.copy = new ShardCopy()
     this.#shards.delete(shard.id)
+    this.#byId[shard.id] = undefined
   }
 
   /**
@@ -181,7 +183,8 @@ export class ShardTable {
     let keys = 0
     for (const { copy } of this.#shards.values()) {
       bytes += copy.size > 0 ? INDEX_BYTES : 0
-      if (copy.size > 0) (segmentBytes[copy.segmentBytes.findLastIndex((part) => part > 0)] as number) += INDEX_BYTES
+      if (copy.size > 0)
+        (segmentBytes[segmentBytes.findLastIndex((_, segment) => copy.bytesIn(segment) > 0)] as number) += INDEX_BYTES
       for (const [key, entry] of copy.entries) {
         bytes += sizeOf(key, entry)
         if (!entry.isTombstone) (segmentBytes[entry.segment] as number) += sizeOf(key, entry)
@@ -195,12 +198,19 @@ export class ShardTable {
     invariant(areEqual, 'the totals of the copies equal the sums of their entries')
   }
 
+  #add(shard: Shard): Shard {
+    while (this.#byId.length < SHARD_COUNT) this.#byId.push(undefined) // a gap would turn the array into a hash table
+    this.#shards.set(shard.id, shard)
+    this.#byId[shard.id] = shard
+    return shard
+  }
+
   #count(shard: Shard, sign: 1 | -1): void {
-    invariant(this.#shards.get(shard.id) === shard, 'a copy that was dropped never changes')
+    invariant(this.#byId[shard.id] === shard, 'a copy that was dropped never changes')
     const { copy } = shard
     this.bytes += sign * withIndex(0, copy.bytes)
     for (let segment: number = SEGMENTS.kept, later = 0; later < copy.bytes; segment--) {
-      const bytes = copy.segmentBytes[segment] as number
+      const bytes = copy.bytesIn(segment)
       ;(this.segmentBytes[segment] as number) += sign * withIndex(later, bytes)
       later += bytes
     }

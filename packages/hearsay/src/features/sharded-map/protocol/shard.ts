@@ -2,6 +2,7 @@ import { invariant } from '../../../core/invariant.ts'
 import type { Change, Stamp } from './change.ts'
 import { type Entry, sizeOf, withIndex } from './entry.ts'
 import type { Link, SentWrite, WriteMode } from './link.ts'
+import { BATCH_KINDS } from './protocol.ts'
 import { ShardCopy } from './shard-copy.ts'
 
 const NO_LINKS: readonly Link[] = []
@@ -83,6 +84,8 @@ export class Shard {
   /** On the owner: the other members that have a copy. Each gets every change, so no copy in a view is outdated. */
   backups: readonly Link[] = NO_LINKS
   pending: Write[] | undefined
+  /** The number of pending writes that are relayed. The backup may already have answered those. */
+  relayed = 0
   /**
    * On the owner: whether all holders have stored the copy. It is false at the start of a takeover, when the copy may
    * contain writes that a crash can still undo.
@@ -160,6 +163,7 @@ export class Shard {
   }
 
   push(write: Write): void {
+    if (write.mode === 'relayed') this.relayed++
     if (this.pending?.push(write) === undefined) this.pending = [write]
     if (this.pending.length === 1 && write.change.entries.length <= 1) return
     const unindexed = this.#lastWrites === undefined ? this.pending : [write]
@@ -175,6 +179,7 @@ export class Shard {
   shift(): Write | undefined {
     const isLast = this.pending?.length === 1
     const write = isLast ? this.pending?.[0] : this.pending?.shift()
+    if (write?.mode === 'relayed') this.relayed--
     if (isLast) this.pending = this.#lastWrites = undefined
     else if (write !== undefined)
       for (const of of [write.change.result?.slot ?? 0, ...write.change.entries.map(({ key }) => key)])
@@ -188,8 +193,10 @@ export class Shard {
     if (state === 'fetching') this.isCommitted = false
   }
 
+  /** Calls back when the pending writes have ended. It asks for an acknowledgment that would otherwise come late. */
   afterPending(callback: OnCommit): void {
     const last = this.pending?.at(-1)
+    if (last?.mode === 'relayed') for (const link of this.backups) link.notify(BATCH_KINDS.probe)
     if (last === undefined) callback(true)
     else if (last.onCommit === undefined) last.onCommit = callback
     else (last.laterCallbacks ??= []).push(callback)
