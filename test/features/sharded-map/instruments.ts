@@ -12,7 +12,7 @@ export const STATES: readonly string[] = [
   ...['foreign', 'collected', 'fetching', 'unavailable', 'serving'].map((state) => `owner: ${state}`),
   ...[...PHASES, 'blocked'].map((phase) => `view change: ${phase} → proposing`),
   ...['committed', 'aborted'].map((state) => `write: ${state}`),
-  ...['plain', 'probe', 'resend'].map((kind) => `link: ${kind}`),
+  ...['plain', 'probe', 'resend', 'relayed'].map((kind) => `link: ${kind}`),
   'backup: serves a read',
 ]
 
@@ -55,11 +55,16 @@ export async function instrumented<R>(seed: number, run: () => Promise<R>): Prom
       const availability = availabilityOf(id)
       return note(availability, `owner: ${availability}`)
     }),
-    wrap(Primary.prototype, 'write', (_, write, shard, change, onCommit, mode) =>
-      write(shard, change, (isDone) => note(onCommit?.(isDone), isDone ? 'write: committed' : 'write: aborted'), mode),
+    wrap(Primary.prototype, 'write', (_, write, shard, change, onCommit, ...rest) =>
+      write(
+        shard,
+        change,
+        (isDone) => note(onCommit?.(isDone), isDone ? 'write: committed' : 'write: aborted'),
+        ...rest,
+      ),
     ),
     wrap(Link.prototype, 'onHeader', (_, onHeader, header) =>
-      note(onHeader(header), `link: ${['plain', 'probe', 'resend', 'lazy'][header.kind]}`),
+      note(onHeader(header), `link: ${['plain', 'probe', 'resend', 'lazy', 'relayed'][header.kind]}`),
     ),
     wrap(
       Replication.prototype,

@@ -107,6 +107,10 @@ const MODELS: readonly Model[] = [
       ['NO_RECORD', 'NO_READ', 'EARLY_DROP', 'NO_ORDER', 'NO_TAKEOVER'].map((fault) => [fault, ['seen']]),
     ),
   },
+  {
+    name: 'relayed',
+    faults: Object.fromEntries(['OLD_READ', 'UNDO', 'EARLY_ANSWER'].map((fault) => [fault, ['seen']])),
+  },
   ...Object.entries(VOTER_SCENARIOS).map(([scenario, faults]) => ({
     name: 'voters',
     scenario,

@@ -7,7 +7,10 @@ import { TUNING } from './work.ts'
 
 const NO_RECORDS = new Uint8Array(0)
 const MAX_GROWING_BYTES = 32 * 1024
-/** A write is relayed only this soon after another. On a quiet link, the late acknowledgment would be an extra message. */
+/**
+ * A write is relayed only this soon after the member's last message. If the member then pauses, only the keys that were
+ * written in this time are in doubt. On a quiet link, the late acknowledgment would also be an extra message.
+ */
 const RELAY_WITHIN_MS = 20
 /**
  * The ticks between two probes of a stalled link. A member that has never answered usually has not opened its end yet,
@@ -138,7 +141,7 @@ export class Link {
   #due: number | undefined = BATCH_KINDS.probe
   #isAckOwed = false
   #stalledTicks = 0
-  #lastWriteAt = Number.NEGATIVE_INFINITY
+  #heardAt = Number.NEGATIVE_INFINITY
 
   constructor(owner: LinkOwner, id: number, { peer, name, instance }: Pick<Link, 'peer' | 'name' | 'instance'>) {
     this.#owner = owner
@@ -153,10 +156,10 @@ export class Link {
     return this.isClosed || this.#copyBytes < TUNING.windowBytes / 2
   }
 
-  /** Whether a write should be relayed now: others have just been sent, and the member has kept up with them. */
+  /** Whether a write should be relayed now: the member has just been heard from, and keeps up with the writes. */
   get suitsRelay(): boolean {
-    const isFlowing = this.#stalledTicks < 2 && this.backlog < TUNING.windowBytes / 4 && !this.isClosed
-    return isFlowing && this.#owner.elapsed() - this.#lastWriteAt <= RELAY_WITHIN_MS
+    const keepsUp = this.backlog < TUNING.windowBytes / 4 && !this.isClosed
+    return keepsUp && this.#owner.elapsed() - this.#heardAt <= RELAY_WITHIN_MS
   }
 
   /** Whether the link needs calls of {@link onTick}. */
@@ -181,9 +184,7 @@ export class Link {
     }
     const { sequence, records, writes } = this.#open
     const { length } = records
-    const now = this.#owner.elapsed()
-    writeRecord(records, record, now)
-    if (write !== undefined) this.#lastWriteAt = now
+    writeRecord(records, record, this.#owner.elapsed())
     const added = records.length - length
     this.backlog += added
     if (record.type === 'copy' || record.type === 'fetched') {
@@ -225,6 +226,7 @@ export class Link {
   onHeader(header: BatchHeader): void {
     const { to, kind, sequence } = header
     if (to !== this.id) return this.notify()
+    this.#heardAt = this.#owner.elapsed()
     if (this.isNext(header)) this.received++
     else if (kind === BATCH_KINDS.probe && sequence > this.received) this.notify(BATCH_KINDS.resend)
     else if (kind === BATCH_KINDS.probe || sequence > 0) this.notify()
