@@ -69,12 +69,17 @@ export class SortedKeys {
 
   #computeHeads(): number[] {
     const first = this.#keys[0] ?? ''
-    const last = this.#keys.at(-1) ?? ''
-    let length = 0
-    while (length < first.length && first.charCodeAt(length) === last.charCodeAt(length)) length++
+    const length = commonPrefixLength(first, this.#keys.at(-1) ?? '')
     this.#prefix = first.slice(0, length)
     return this.#keys.map((key) => headOf(key, length))
   }
+}
+
+/** Returns the number of UTF-16 code units with which both texts start. */
+export function commonPrefixLength(a: string, b: string): number {
+  let length = 0
+  while (length < a.length && a.charCodeAt(length) === b.charCodeAt(length)) length++
+  return length
 }
 
 /** Inserts an item. At the end, it avoids `splice`, which allocates an array to return. */
@@ -84,7 +89,7 @@ export function insertAt<T>(items: T[], index: number, item: T): void {
 }
 
 /** Returns a number that never decreases as the key from `start` on grows. It ends at the first character beyond ASCII. */
-function headOf(key: string, start: number): number {
+export function headOf(key: string, start: number): number {
   let head = 0
   let end = key.length
   for (let at = start; at < start + HEAD_UNITS; at++) {

@@ -1,3 +1,4 @@
+import { randomInt, Rng } from 'hearsay-common'
 import { describe, expect, it } from 'vitest'
 import { describeStorage } from '../../../../../../../test/support/storage-contract.ts'
 import { MemoryStorage } from './storage.ts'
@@ -41,5 +42,36 @@ describe('MemoryStorage', () => {
     ).toBeLessThan(2.5)
     for (const n of order) storage.delete(keyOf(n))
     expect([...storage.entries('')]).toEqual([])
+  })
+
+  it('finds and orders keys with long common prefixes and any characters, while its blocks split and merge', () => {
+    const rng = new Rng(1)
+    const random = (bound: number): number => randomInt(() => rng.next(), bound)
+    const units = ['\0', 'a', 'b', '\x7f', '\x80', 'é', '\uffff', '😀']
+    const prefixes = ['user/1234567/', 'user/1234567/the-same-head/', 'user/', 'é', '']
+    const randomKey = (): string =>
+      prefixes[random(prefixes.length)] + Array.from({ length: random(6) }, () => units[random(units.length)]).join('')
+    const storage = new MemoryStorage()
+    const expected = new Map<string, number>()
+    for (const deletedShare of [0.1, 0.95, 0.1]) {
+      for (let step = 0; step < 2000; step++) {
+        const key = randomKey()
+        expect(storage.get(key)?.length).toBe(expected.get(key))
+        if (random(100) >= 100 * deletedShare) {
+          const length = random(10) === 0 ? 990 + random(50) : random(20) // around the size that gets its own page
+          expect(storage.set(key, new Uint8Array(length))).toBe(!expected.has(key))
+          expected.set(key, length)
+        } else {
+          const deleted = [...expected.keys()][random(expected.size + 1)] ?? key
+          storage.delete(deleted)
+          expected.delete(deleted)
+        }
+      }
+      for (const from of ['', randomKey(), '\ud83d']) {
+        const keys = [...expected.keys()].filter((key) => key >= from).sort()
+        const listed = Array.from(storage.entries(from), ([key, record]) => [key, record.length])
+        expect(listed).toEqual(keys.map((key) => [key, expected.get(key)]))
+      }
+    }
   })
 })

@@ -1,48 +1,41 @@
 import type { RecordStorage, StorageWrite } from '../../../../core/record-storage.ts'
+import { BLOCK_CAPACITY, RecordBlock } from './record-block.ts'
 import { RecordHeap } from './record-heap.ts'
 import { insertAt, SortedKeys } from './sorted-keys.ts'
 
-/** A block with more than this many keys is split. */
-const MAX_BLOCK_KEYS = 128
-/** A block with fewer than this many keys is merged with a neighbor. */
-const MIN_BLOCK_KEYS = 24
-
-/** A sorted run of keys, and the addresses of their records in the heap. */
-interface Block {
-  readonly sorted: SortedKeys
-  readonly addresses: number[]
-}
+/** Two neighboring blocks are merged if they have at most this many keys together. */
+const MAX_MERGED_KEYS = BLOCK_CAPACITY / 2
 
 /** Keeps records in memory for the lifetime of the process. The index consists of sorted blocks of keys. */
 export class MemoryStorage implements RecordStorage {
   readonly #heap = new RecordHeap()
-  readonly #blocks: Block[] = [{ sorted: new SortedKeys(), addresses: [] }]
+  readonly #blocks: RecordBlock[] = [new RecordBlock(this.#heap)]
   /** The lowest key that belongs in each block but the first. */
   readonly #bounds = new SortedKeys()
   /** The block that was compacted last. */
   #compacted = 0
 
   get(key: string): Uint8Array | undefined {
-    const { sorted, addresses } = this.#block(this.#numberOf(key))
-    const index = sorted.floor(key)
-    return index >= 0 && sorted.keys[index] === key ? this.#heap.get(addresses[index] as number) : undefined
+    const block = this.#block(this.#numberOf(key))
+    const index = block.search(key)
+    return index < 0 ? undefined : this.#heap.recordAt(block.addressAt(index))
   }
 
   *entries(from: string): Iterable<readonly [key: string, record: Uint8Array]> {
     const first = this.#numberOf(from)
-    for (let number = first; number < this.#blocks.length; number++) {
-      const { sorted, addresses } = this.#block(number)
-      const { keys } = sorted
-      let index = number === first ? sorted.floor(from) : -1
-      if (index < 0 || keys[index] !== from) index++
-      for (; index < keys.length; index++) yield [keys[index] as string, this.#heap.get(addresses[index] as number)]
-    }
+    const found = this.#block(first).search(from)
+    let index = found < 0 ? ~found : found
+    for (let number = first; number < this.#blocks.length; number++, index = 0)
+      for (const block = this.#block(number); index < block.size; index++) {
+        const address = block.addressAt(index)
+        yield [this.#heap.keyAt(address), this.#heap.recordAt(address)]
+      }
   }
 
   write(batch: readonly StorageWrite[], onDurable: () => void): void {
-    for (const [key, record] of batch) {
-      if (record === undefined) this.delete(key)
-      else this.set(key, record)
+    for (const row of batch) {
+      if (row[1] === undefined) this.delete(row[0])
+      else this.set(row[0], row[1])
     }
     onDurable()
   }
@@ -50,30 +43,29 @@ export class MemoryStorage implements RecordStorage {
   /** Stores a copy of one record. Returns whether the key is new. */
   set(key: string, record: Uint8Array): boolean {
     const number = this.#numberOf(key)
-    const { sorted, addresses } = this.#block(number)
-    const index = sorted.floor(key)
-    const address = this.#heap.add(record)
-    if (index >= 0 && sorted.keys[index] === key) {
-      const replaced = addresses[index] as number
-      addresses[index] = address
+    const block = this.#block(number)
+    const index = block.search(key)
+    const address = this.#heap.add(key, record)
+    if (index >= 0) {
+      const replaced = block.addressAt(index)
+      block.replace(index, address)
       this.#release(replaced)
-      return false
-    }
-    sorted.insert(index + 1, key)
-    insertAt(addresses, index + 1, address)
-    if (addresses.length > MAX_BLOCK_KEYS) this.#rebalance(number, 1)
-    return true
+    } else if (block.size < BLOCK_CAPACITY) block.insert(~index, key, address)
+    else this.#splitAndInsert(number, ~index, key, address)
+    return index < 0
   }
 
   /** Removes one record, if it exists. */
   delete(key: string): void {
     const number = this.#numberOf(key)
-    const { sorted, addresses } = this.#block(number)
-    const index = sorted.floor(key)
-    if (index < 0 || sorted.keys[index] !== key) return
-    sorted.remove(index)
-    this.#release(addresses.splice(index, 1)[0] as number)
-    if (addresses.length < MIN_BLOCK_KEYS && this.#blocks.length > 1) this.#rebalance(Math.max(0, number - 1), 2)
+    const block = this.#block(number)
+    const index = block.search(key)
+    if (index < 0) return
+    const address = block.addressAt(index)
+    block.remove(index)
+    this.#release(address)
+    this.#mergeIfSmall(number)
+    this.#mergeIfSmall(number - 1)
   }
 
   /** Releases a record's memory. While the heap is sparse, each call also compacts one block, which spreads that cost. */
@@ -81,32 +73,37 @@ export class MemoryStorage implements RecordStorage {
     this.#heap.release(address)
     if (!this.#heap.isSparse) return
     this.#compacted = (this.#compacted + 1) % this.#blocks.length
-    this.#heap.compact(this.#block(this.#compacted).addresses)
+    this.#block(this.#compacted).compact()
   }
 
-  /** Rebuilds `count` blocks as one block. Splits the result in half if it is too large. */
-  #rebalance(first: number, count: 1 | 2): void {
-    const left = this.#block(first)
-    const right = count === 2 ? this.#block(first + 1) : undefined
-    const keys = left.sorted.keys.concat(right?.sorted.keys ?? [])
-    const addresses = left.addresses.concat(right?.addresses ?? [])
-    const middle = keys.length > MAX_BLOCK_KEYS ? keys.length >> 1 : keys.length
-    const part = (start: number, end: number): Block => ({
-      sorted: new SortedKeys(keys.slice(start, end)),
-      addresses: addresses.slice(start, end),
-    })
-    if (right !== undefined) this.#bounds.remove(first)
-    this.#blocks.splice(first, count, part(0, middle))
-    if (middle === keys.length) return
-    this.#bounds.insert(first, keys[middle] as string)
-    insertAt(this.#blocks, first + 1, part(middle, keys.length))
+  /** A key above all others starts an empty block, so that ascending keys leave full blocks behind. */
+  #splitAndInsert(number: number, index: number, key: string, address: number): void {
+    const block = this.#block(number)
+    const isHighest = index === BLOCK_CAPACITY && number === this.#blocks.length - 1
+    const start = isHighest ? BLOCK_CAPACITY : BLOCK_CAPACITY / 2
+    const next = block.split(start)
+    if (index < start) block.insert(index, key, address)
+    else next.insert(index - start, key, address)
+    this.#bounds.insert(number, this.#heap.keyAt(next.addressAt(0)))
+    insertAt(this.#blocks, number + 1, next)
+  }
+
+  /** Merges a block with the following one, if both are small or one is empty. */
+  #mergeIfSmall(number: number): void {
+    const block = this.#blocks[number]
+    const next = this.#blocks[number + 1]
+    if (block === undefined || next === undefined) return
+    if (block.size > 0 && next.size > 0 && block.size + next.size > MAX_MERGED_KEYS) return
+    block.absorb(next)
+    this.#blocks.splice(number + 1, 1)
+    this.#bounds.remove(number)
   }
 
   #numberOf(key: string): number {
     return this.#bounds.floor(key) + 1
   }
 
-  #block(number: number): Block {
-    return this.#blocks[number] as Block
+  #block(number: number): RecordBlock {
+    return this.#blocks[number] as RecordBlock
   }
 }
