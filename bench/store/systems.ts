@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { Redis } from 'ioredis'
 import { PeerServer } from '../../test/support/peer-server.ts'
@@ -12,6 +13,8 @@ import type { Command, Load, Status } from './client-process.ts'
 
 type Client = ForkedProcess<Command, Status>
 
+/** A new process is busy with its start and its join for a while. That is no part of a first sync. */
+const SETTLE_MS = 700
 const SCRIPT = fileURLToPath(new URL('client-process.js', import.meta.url))
 
 /** Processes that hold keys, and one that uses them. Their files are in `TMPDIR`, which must be on a disk. */
@@ -74,6 +77,7 @@ export class StoreSystem extends System {
   async sync(sample: Load): Promise<number> {
     const newcomer = this.spawn()
     await newcomer.request({ type: 'join', address: this.#writer?.address })
+    await sleep(SETTLE_MS)
     const cpu = await cpuMicrosecondsOf([...this.processes], async () => {
       await this.#open(newcomer)
       await newcomer.request({ type: 'await', digest: this.#writer?.digest })
@@ -147,6 +151,7 @@ export class RedisSystem extends System {
   /** Returns the CPU time until a running server that becomes a replica has all keys, in milliseconds. */
   async sync(): Promise<number> {
     const newcomer = await this.#startServer(this.newFolder())
+    await sleep(SETTLE_MS)
     const before = await childrenCpuMs(this.#primary)
     const cpu = await cpuMicrosecondsOf([...this.processes], () => this.#follow(newcomer))
     await untilInfo(this.#primary, 'persistence', /rdb_bgsave_in_progress:0/)
