@@ -200,7 +200,7 @@ export class StoreAntiEntropy {
     if (running === undefined || request?.requestId !== response.requestId) return
     const { exchange } = running
     exchange.request = undefined
-    this.#count(this.#env.sizeOf(response))
+    this.#count(this.#host.bandwidth.sizeOf(response))
     if (response.tag === STORE_TAGS.unavailable) return this.#end(running, undefined)
     if (request.tag === STORE_TAGS.summarize && response.tag === STORE_TAGS.summary) {
       if (this.#onHistory(running, response) && exchange.onSummary(request, response)) return this.#onSummary(running)
@@ -307,7 +307,7 @@ export class StoreAntiEntropy {
       const { received, changed, isComplete, hasExpiredEarly } = this.#host.merge(exchange.options.peer, part)
       exchange.isComplete &&= isComplete
       exchange.hasExpiredEarly ||= hasExpiredEarly
-      for (const record of received) exchange.onRecord(record)
+      exchange.onRecords(received)
       this.#count(0, changed)
     }
     isMerged = true

@@ -1,6 +1,6 @@
-import { BoundedMap, TokenBucket } from 'hearsay-common'
+import { BoundedMap, TokenBucket, varintLength } from 'hearsay-common'
 import type { Env, PeerId } from '../../../../core/env.ts'
-import type { StoreMessage } from './messages.ts'
+import { type RecordPage, STORE_TAGS, type StoreMessage } from './messages.ts'
 import type { StoreOptions } from './options.ts'
 import type { RemoteRegions } from './regions.ts'
 
@@ -47,8 +47,17 @@ export class Bandwidth {
     return Math.min(MAX_PAGE_BYTES, Math.min(perSecond, this.#total.perSecond) / 4)
   }
 
+  /** Returns a message's size in bytes. Adding up the records of a page is far cheaper than encoding them. */
+  sizeOf(message: StoreMessage): number {
+    if (message.tag !== STORE_TAGS.page) return this.#env.sizeOf(message)
+    const { records } = message
+    const rest: RecordPage = { ...message, records: [] }
+    const listBytes = records.reduce((sum, { length }) => sum + varintLength(length) + length, 0)
+    return this.#env.sizeOf(rest) - varintLength(0) + varintLength(records.length) + listBytes
+  }
+
   /** Sends a message even if the bandwidth budget is used up. Returns the message's size in bytes. */
-  send(to: PeerId, message: StoreMessage, size: number = this.#env.sizeOf(message)): number {
+  send(to: PeerId, message: StoreMessage, size: number = this.sizeOf(message)): number {
     const now = this.#env.now()
     this.#total.take(size, now)
     this.#regionBucket(to)?.take(size, now)

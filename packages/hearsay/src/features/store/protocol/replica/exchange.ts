@@ -155,9 +155,9 @@ export class Exchange {
     return true
   }
 
-  /** Adds a fetched record to the result of the comparison. */
-  onRecord(record: EncodedRecord): void {
-    if (this.options.listsKeys) this.#note(record.key, { remote: lastWriteOf(record) })
+  /** Adds fetched records to the result of the comparison. */
+  onRecords(records: readonly EncodedRecord[]): void {
+    if (this.options.listsKeys) for (const record of records) this.#note(record.key, { remote: lastWriteOf(record) })
   }
 
   /** Returns whether the peer may have records in `range` that this replica lacks. */

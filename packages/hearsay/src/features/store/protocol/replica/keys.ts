@@ -34,13 +34,11 @@ export function isBelow(key: string, to: string): boolean {
   return to === '' || key < to
 }
 
-const LONE_SURROGATE = /\p{Surrogate}/u
-
 /** Returns whether a key is valid: within the limits, and well-formed Unicode. */
 export function isKey(key: string): boolean {
   return (
     key >= FIRST_KEY &&
     (3 * key.length <= MAX_KEY_BYTES || utf8Length(key) <= MAX_KEY_BYTES) &&
-    !LONE_SURROGATE.test(key)
+    key.isWellFormed()
   )
 }

@@ -255,6 +255,7 @@ export class RecordTable {
 
   /** Returns the record with its expired values removed, as of `nowMs`. Returns undefined if nothing remains. */
   asOf(record: EncodedRecord, nowMs: number): EncodedRecord | undefined {
+    if (deadlineOf(record, this.#options.tombstoneMs) > nowMs) return record
     if (neededUntil(record) <= nowMs) return undefined
     const current = withoutExpired(record, nowMs)
     const isDue = !hasValue(current) && purgeTime(current, this.#options.tombstoneMs) <= nowMs
@@ -337,10 +338,9 @@ function loadTotals(storage: RecordStorage): Totals | undefined {
  * Returns the earliest expiry time of a record's values. For a tombstone, returns the time at which it can be purged.
  */
 function deadlineOf(record: StoreRecord, tombstoneMs: number): number {
-  if (!hasValue(record)) return purgeTime(record, tombstoneMs)
-  let first = Number.POSITIVE_INFINITY
-  for (const { value, untilMs } of record.versions) if (value !== undefined && untilMs < first) first = untilMs
-  return first
+  let first: number | undefined
+  for (const { value, untilMs } of record.versions) if (value !== undefined) first = Math.min(first ?? untilMs, untilMs)
+  return first ?? purgeTime(record, tombstoneMs)
 }
 
 /**
