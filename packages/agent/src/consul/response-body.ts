@@ -9,6 +9,8 @@ export const SANDBOX_HEADERS: Readonly<Record<string, string>> = {
 }
 
 const COMMA = 0x2c
+/** V8 keeps a string of this length in its young generation, even with two bytes per character. */
+const MAX_JOINED_LENGTH = 60_000
 
 /** A JSON value that is serialized only once, even if many responses use it as their `json`. */
 export class CachedJson {
@@ -20,7 +22,9 @@ export class CachedJson {
 
   /** Joins JSON texts into an array. It builds no long string, because each would soon cost a full garbage collection. */
   static ofItems(texts: readonly string[]): CachedJson {
-    const size = texts.reduce((sum, text) => sum + Buffer.byteLength(text), 1 + Math.max(texts.length, 1))
+    const length = texts.reduce((sum, text) => sum + text.length + 1, 1)
+    if (length <= MAX_JOINED_LENGTH) return new CachedJson(`[${texts.join(',')}]`)
+    const size = texts.reduce((sum, text) => sum + Buffer.byteLength(text), 1 + texts.length)
     const bytes = Buffer.allocUnsafe(size)
     let at = bytes.write('[')
     for (const text of texts) {

@@ -36,9 +36,5 @@ export function isBelow(key: string, to: string): boolean {
 
 /** Returns whether a key is valid: within the limits, and well-formed Unicode. */
 export function isKey(key: string): boolean {
-  return (
-    key >= FIRST_KEY &&
-    (3 * key.length <= MAX_KEY_BYTES || utf8Length(key) <= MAX_KEY_BYTES) &&
-    key.isWellFormed()
-  )
+  return key >= FIRST_KEY && (3 * key.length <= MAX_KEY_BYTES || utf8Length(key) <= MAX_KEY_BYTES) && key.isWellFormed()
 }
