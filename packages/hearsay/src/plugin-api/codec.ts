@@ -12,7 +12,7 @@ import {
   withMethods,
 } from 'hearsay-common'
 import { stringifyBounded } from '../codec/encoded-size.ts'
-import { decodeStructured, encodeBriefly, encodeStructured } from './structured-codec.ts'
+import { decodeStructured, encodeBriefly, encodeStructured, textBytesIn } from './structured-codec.ts'
 
 /**
  * Converts values to and from bytes.
@@ -92,6 +92,7 @@ export const CODEC: Rule = ['string', 'object', 'function']
 /** A schema's error text is truncated to this length, because it can quote untrusted data. */
 const MAX_ISSUES_LENGTH = 500
 const MAX_LISTED_ISSUES = 3
+const NOT_ASCII = /[\x80-\xff]/
 
 const encoder = new TextEncoder()
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
@@ -269,6 +270,15 @@ export function decodeValue<T>(codec: Codec<T>, payload: Uint8Array, what: strin
     const message = `cannot decode ${what} (${errorMessage(cause)}): use the same codec on all members`
     throw new HearsayError('ERR_UNDECODABLE', message, { cause })
   }
+}
+
+/**
+ * Decodes a payload that has one character per byte, if its value is ASCII text. That text is a part of the payload, so it
+ * needs no conversion. Returns undefined for any other value.
+ */
+export function asciiValueOf(codec: Codec<unknown>, payload: string): string | undefined {
+  const text = codec === CODECS.structured ? textBytesIn(payload) : codec === CODECS.text ? payload : undefined
+  return text === undefined || NOT_ASCII.test(text) ? undefined : text
 }
 
 /** Returns the name of the built-in codec that reads the same format, or undefined for a custom codec. */

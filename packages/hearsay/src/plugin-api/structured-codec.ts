@@ -118,6 +118,15 @@ export function decodeStructured(bytes: Uint8Array): unknown {
   return decodeBounded(bytes, UNLIMITED)
 }
 
+/** Returns the bytes of the text in a payload that has one character per byte, if its value is a text of under 16 KiB. */
+export function textBytesIn(payload: string): string | undefined {
+  if (payload.charCodeAt(0) !== TYPES.text) return undefined
+  const low = payload.charCodeAt(1)
+  const start = low < 0x80 ? 2 : 3
+  const length = low < 0x80 ? low : low - 0x80 + 0x80 * payload.charCodeAt(2)
+  return length < 0x4000 && start + length === payload.length ? payload.slice(start) : undefined
+}
+
 /** The counts that determine how much time and memory it takes to decode a value. */
 export interface DecodeLimits {
   readonly values: number

@@ -62,7 +62,8 @@ export class MapClient {
   readonly #service: MapService
   readonly #connections: Connections
   readonly #timers: Timers
-  readonly #rounds: Rounds
+  /** The rounds of the writes that wait for backups, and of the requests that one member can answer. */
+  readonly #rounds: Readonly<Record<'writes' | 'prompt', Rounds>>
   /** Each request that has not finished is in one of these two. */
   readonly #byKey = new Map<string, Request>()
   readonly #unordered = new Set<Request>()
@@ -90,16 +91,21 @@ export class MapClient {
     this.#service = service
     this.#connections = connections
     this.#timers = connections.timers
-    // A turn later, so that the callers whose writes have ended last can join the next round.
-    this.#rounds = new Rounds(this.#timers, () => host.defer(() => this.sendAll()))
+    const newRounds = (): Rounds => {
+      // A turn later, so that the callers whose requests have ended last can join the next round.
+      const rounds: Rounds = new Rounds(this.#timers, () => host.defer(() => this.#sendHeld(rounds)))
+      return rounds
+    }
+    this.#rounds = { writes: newRounds(), prompt: newRounds() }
     this.#waiters = new Waiters(host)
     this.#startsUntil = host.now() + graceMs + STARTING_MS
   }
 
   /** Runs a read. The result is synchronous if this node can answer from its own copy. */
   read(key: string, operation: Operation, options: CallOptions): Found | undefined | Promise<Found | undefined> {
-    const mayRead = this.#local < LOCAL_PER_TURN && isPlain(options) && this.#service.mayHold(key)
-    const reply = mayRead ? this.#holder.batch(() => this.#readAtOnce(key, operation)) : undefined
+    const shard = shardOf(key)
+    const mayRead = this.#local < LOCAL_PER_TURN && this.#service.mayHold(shard) && isPlain(options)
+    const reply = mayRead ? this.#holder.batch(() => this.#readAtOnce(shard, key, operation)) : undefined
     return reply === undefined ? (this.#run(key, operation, options) as Promise<Found | undefined>) : reply.found
   }
 
@@ -109,7 +115,7 @@ export class MapClient {
     const running: Promise<unknown>[] = []
     const mayRead = isPlain(options)
     const replies = this.#holder.batch(() =>
-      keys.map((key) => (mayRead ? this.#readAtOnce(key, operation) : undefined)),
+      keys.map((key) => (mayRead ? this.#readAtOnce(shardOf(key), key, operation) : undefined)),
     )
     for (const [i, reply] of replies.entries()) {
       results.push(reply?.found)
@@ -136,8 +142,7 @@ export class MapClient {
 
   /** Sends the requests that wait for the end of the callback, or of a round. */
   sendAll(): void {
-    const held = this.#rounds.end()
-    if (held.length > 0) this.#ready = held.concat(this.#ready)
+    for (const rounds of Object.values(this.#rounds)) this.#release(rounds)
     this.#runBatches()
   }
 
@@ -178,16 +183,37 @@ export class MapClient {
     this.#takeAnswers()
     for (const { queue = [] } of this.#byKey.values()) for (const call of queue) this.#reject(call, error)
     for (const request of this.#requests()) this.#fail(request, error)
-    this.#rounds.end()
+    for (const rounds of Object.values(this.#rounds)) rounds.end()
+  }
+
+  #sendHeld(rounds: Rounds): void {
+    this.#release(rounds)
+    this.#runBatches()
+  }
+
+  #release(rounds: Rounds): void {
+    const held = rounds.end()
+    if (held.length > 0) this.#ready = held.concat(this.#ready)
+  }
+
+  /**
+   * Returns the rounds for which a request waits. There are none if it has a time limit of its own, or if the next
+   * request of a browser may be waiting for it.
+   */
+  #roundsOf(request: Request): Rounds | undefined {
+    for (const { operation, options } of request.calls)
+      if (options.fallback !== undefined || isAnnounced(operation)) return undefined
+    return isPrompt(request) ? this.#rounds.prompt : this.#rounds.writes
   }
 
   #requests(): Request[] {
     return [...this.#byKey.values(), ...this.#unordered]
   }
 
-  #readAtOnce(key: string, operation: Operation): Reply | undefined {
+  #readAtOnce(shard: number, key: string, operation: Operation): Reply | undefined {
     const { hasQuorum, counters } = this.#holder.context
-    const reply = this.#precedes(key, operation) || !hasQuorum() ? undefined : this.#service.readAtOnce(key, operation)
+    const reply =
+      this.#precedes(key, operation) || !hasQuorum() ? undefined : this.#service.readAtOnce(shard, key, operation)
     if (reply === undefined) return undefined
     counters.requests++
     this.#local++
@@ -260,13 +286,15 @@ export class MapClient {
   }
 
   readonly #runBatches = (): void => {
+    const { writes, prompt } = this.#rounds
     this.#isBatchDue = true
     try {
       // A batch adds to the next one if a request finishes, and others have waited for its key.
       while (this.#started.length + this.#ready.length + this.#answered.length > 0) {
         this.#takeAnswers()
         if (this.#started.length + this.#ready.length > 0) this.#holder.batch(this.#runBatch)
-        if (this.#rounds.isFull) this.#ready = this.#rounds.end().concat(this.#ready)
+        if (writes.isFull) this.#release(writes)
+        if (prompt.isFull) this.#release(prompt)
       }
     } finally {
       this.#isBatchDue = false
@@ -286,11 +314,12 @@ export class MapClient {
     this.#started = []
     this.#ready = []
     for (const request of ready) {
-      if (request.state !== 'open' || (mayWaitForRound(request) && !this.#rounds.admit(request, route.now))) continue
+      if (request.state !== 'open' || this.#roundsOf(request)?.admit(request, route.now) === false) continue
       request.sentAt = this.#holder.shards.now
       this.#dispatch(request, route)
     }
-    this.#rounds.onSent()
+    this.#rounds.writes.onSent()
+    this.#rounds.prompt.onSent()
     for (const call of started) {
       if (call.hasEnded) continue
       call.startedAt = route.now
@@ -363,7 +392,7 @@ export class MapClient {
 
   /** Sends a read to another holder if the holders asked so far are slow. Returns the delay until the next check. */
   #hurry({ request }: Call): number {
-    if (request === undefined) return SLOW_MS
+    if (request === undefined || request.attempts.length === 0) return SLOW_MS
     const leftMs = this.#untilSlow(request)
     if (leftMs > 0 || request.state !== 'open' || request.timer !== undefined) return leftMs || SLOW_MS
     this.#dispatchAgain(request)
@@ -403,8 +432,7 @@ export class MapClient {
       needsMerge: shards.hasRunWithout(member),
       batch: request,
     }
-    const isPrompt = request.sequence === 0 || request.operations.every(isLazy)
-    attempt.ticket = this.#connections.send(this.#service.name, sent, isPrompt, attempt)
+    attempt.ticket = this.#connections.send(this.#service.name, sent, isPrompt(request), attempt)
     if (attempt.ticket === 0) this.#onReply(attempt, RETRY)
   }
 
@@ -456,6 +484,7 @@ export class MapClient {
     if (request.state !== 'open') return
     request.attempts = attempts.length === 1 && attempts[0] === attempt ? NONE : without(attempts, attempt)
     if (!isFinal(reply)) return this.#onDeclined(attempt, reply)
+    if (attempt.ticket > 0) this.#local = 0 // the event loop has turned
     if (request.sequence === 0 && reply.status !== STATUSES.failed) {
       for (const call of request.calls) this.#resolve(call, reply.found)
       return this.#finish(request)
@@ -585,7 +614,7 @@ export class MapClient {
     for (const { ticket } of request.attempts) this.#connections.cancel(ticket)
     if (sequence > 0) this.#freeIds.push({ slot, sequence })
     if (request.openCalls > 0) for (const call of request.calls) call.request = undefined
-    this.#rounds.onFinished(request)
+    request.rounds?.onFinished(request)
     const max = this.#holder.context.ownership.hasJoined ? MAX_BATCH : 1 // or each timeout would rebuild a whole batch
     if (queue !== undefined && queue.size > 0) this.#open(Request.next(queue, max))
     else if (request.isOrdered) this.#byKey.delete(request.first.key)
@@ -635,12 +664,9 @@ function isPlain({ signal }: CallOptions): boolean {
   return signal === undefined && !REQUESTS.hasSubscribers
 }
 
-/**
- * Returns whether a request may wait for the next round. A lazy write needs no other member than the owner, and the
- * next request of a browser may be waiting for an announced one.
- */
-function mayWaitForRound({ sequence, operations }: Request): boolean {
-  return sequence > 0 && !operations.some(isLazy) && !operations.some(isAnnounced)
+/** Returns whether the member that gets a request can answer it by itself. */
+function isPrompt({ sequence, operations }: Request): boolean {
+  return sequence === 0 || operations.every(isLazy)
 }
 
 function isAsked(attempts: readonly RequestAttempt[], member: string): boolean {

@@ -1,6 +1,7 @@
 import { badOption, HearsayError } from 'hearsay-common'
 import { type TraceContext, unpackTraceContext } from '../../core/trace-context.ts'
 import {
+  asciiValueOf,
   type Codec,
   type CodecName,
   decodeValue,
@@ -95,15 +96,13 @@ export class MapService implements Server {
     this.#holder.batch(action)
   }
 
-  /** Returns false if this node is sure to have no copy of a key. */
-  mayHold(key: string): boolean {
-    const id = shardOf(key)
+  /** Returns false if this node is sure to have no copy of a shard. */
+  mayHold(id: number): boolean {
     return this.#shards.local.get(id) !== undefined || this.#holder.context.ownership.isOwner(id)
   }
 
   /** Answers a read from this node's own copy. Returns undefined if the read must be sent as a request instead. */
-  readAtOnce(key: string, operation: Operation): Reply | undefined {
-    const id = shardOf(key)
+  readAtOnce(id: number, key: string, operation: Operation): Reply | undefined {
     return this.needsOwner(id, key, operation) || this.#announced.isAwaited(key)
       ? undefined
       : this.#read(id, key, operation)
@@ -462,7 +461,8 @@ export class MapService implements Server {
 
   /** @throws {HearsayError} `ERR_UNDECODABLE` */
   decode(bytes: Packed): unknown {
-    return decodeValue(this.codec, unpackBriefly(bytes), this.#valueName)
+    const text = typeof bytes === 'string' ? asciiValueOf(this.codec, bytes) : undefined
+    return text ?? decodeValue(this.codec, unpackBriefly(bytes), this.#valueName)
   }
 }
 

@@ -5,6 +5,7 @@ import type { Attempt, Ticket } from './connections.ts'
 import { MAX_COPIED_BYTES } from './protocol/entry.ts'
 import { shardOf } from './protocol/shards.ts'
 import type { Found, Reply } from './reply.ts'
+import type { Rounds } from './rounds.ts'
 import type { Timer } from './timers.ts'
 import { type Batch, isRead, type Operation, valueLengthOf } from './wire.ts'
 
@@ -80,7 +81,8 @@ export class Request implements Batch {
   /** The number of calls that have not ended. */
   openCalls = 1
   queue: Set<Call> | undefined
-  /** See `Rounds`. It is 0 unless the request is a write that has been sent, and waits for its backups. */
+  /** The rounds that have admitted the request, if any, and the number of its round there. */
+  rounds: Rounds | undefined
   round = 0
   /** The attempts in flight, one per member. Only a read is sent to several members at once. */
   attempts: readonly RequestAttempt[] = NONE

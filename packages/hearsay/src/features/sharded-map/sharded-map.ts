@@ -112,12 +112,13 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     return (await this.#client.readMany(keys, GET, options)).map(this.#readValue)
   }
 
+  // `set()` and the reads are not `async`, which would cost a second promise.
   set(key: string, value: T, options: ShardedMapSetOptions = NO_OPTIONS): Promise<boolean> {
     try {
       this.#check(key, options, RULES.set)
       return this.#write(key, OPERATIONS.set, options, this.encode(value))
     } catch (error) {
-      return Promise.reject(error) // an `async` method would cost a second promise
+      return Promise.reject(error)
     }
   }
 
@@ -301,10 +302,14 @@ export class OpenShardedMap<T> extends Handle<ShardedMapEvents> implements Shard
     if (options !== NO_OPTIONS) checkOptions(options, rules)
   }
 
-  async #read<R>(key: string, options: RequestOptions, convert: (found: Found | undefined) => R): Promise<R> {
-    this.#check(key, options, WAIT)
-    const found = this.#client.read(key, GET, options)
-    return convert(found instanceof Promise ? await found : found)
+  #read<R>(key: string, options: RequestOptions, convert: (found: Found | undefined) => R): Promise<R> {
+    try {
+      this.#check(key, options, WAIT)
+      const found = this.#client.read(key, GET, options)
+      return found instanceof Promise ? found.then(convert) : Promise.resolve(convert(found))
+    } catch (error) {
+      return Promise.reject(error)
+    }
   }
 
   readonly #readEntry = (found: Found | undefined): ShardedMapEntry<T> | undefined =>
