@@ -181,3 +181,27 @@ describe('TimerDriver', () => {
     timers.close()
   })
 })
+
+describe('TimerDriver.afterCallback()', () => {
+  it('runs at the end of an input or a timer, and a tick later for the application', async () => {
+    const timers = new TimerDriver()
+    const log: string[] = []
+    const act = (name: string) => {
+      timers.afterCallback(() => timers.afterCallback(() => log.push(`after ${name}`)))
+      log.push(name)
+    }
+    timers.start({ onTimer: () => act('timer'), onLag: () => {}, onError: (error) => log.push(String(error)) })
+    timers.handleInput(() => {
+      timers.afterCallback(() => expect.unreachable())
+      act('input')
+    })
+    expect(log.splice(0)).toEqual(['input', expect.stringContaining('not to be reached'), 'after input'])
+    act('application')
+    timers.reportLag()
+    expect(log).toEqual(['application'])
+    timers.setTimer(1, 0, 0)
+    await waitUntil('the timer fires', () => log.length === 4)
+    expect(log).toEqual(['application', 'after application', 'timer', 'after timer'])
+    timers.close()
+  })
+})

@@ -10,7 +10,9 @@ import { RESULT_MS } from './protocol/change.ts'
 import { shardOf } from './protocol/shards.ts'
 import { decodeFound, decodeOutcomes, type Found, isFinal, RETRY, type Reply, STATUSES, YES } from './reply.ts'
 import { BACKOFF_MS, Call, type CallOptions, NONE, Request, RequestAttempt, type Response } from './request.ts'
+import { RequestErrors } from './request-errors.ts'
 import { Rounds } from './rounds.ts'
+import { Routing, SLOW_MS } from './routing.ts'
 import type { Timers } from './timers.ts'
 import { type Batch, isLazy, isPeek, isRead, MAX_BATCH, OPERATIONS, type Operation } from './wire.ts'
 
@@ -19,8 +21,6 @@ import { type Batch, isLazy, isPeek, isRead, MAX_BATCH, OPERATIONS, type Operati
  * of the first attempt.
  */
 export const MAX_TIMEOUT_MS: number = RESULT_MS / 2
-/** A member that has not answered for this long is slow. */
-export const SLOW_MS = 150
 /** How long a call waits for its key to move to a new owner, before the call's fallback runs. */
 export const MOVING_MS = 1000
 /**
@@ -29,6 +29,8 @@ export const MOVING_MS = 1000
  * once.
  */
 const STARTING_MS = 3000
+/** A call with a shorter time limit waits for no round. */
+const URGENT_MS = 100
 /** The most operations that may be queued behind an earlier operation on the same key: per key, and in total. */
 const MAX_QUEUED = { perKey: 50_000, total: 250_000 } as const
 /**
@@ -61,6 +63,8 @@ export class MapClient {
   readonly #holder: Holder
   readonly #service: MapService
   readonly #connections: Connections
+  readonly #routing: Routing
+  readonly #errors: RequestErrors
   readonly #timers: Timers
   /** The rounds of the writes that wait for backups, and of the requests that one member can answer. */
   readonly #rounds: Readonly<Record<'writes' | 'prompt', Rounds>>
@@ -90,6 +94,8 @@ export class MapClient {
     this.#holder = holder
     this.#service = service
     this.#connections = connections
+    this.#routing = new Routing(holder, service, connections)
+    this.#errors = new RequestErrors(holder)
     this.#timers = connections.timers
     const newRounds = (): Rounds => {
       // A turn later, so that the callers whose requests have ended last can join the next round.
@@ -151,7 +157,7 @@ export class MapClient {
     const { context } = this.#holder
     if (context.isRefusing()) return emptyRing(context)
     if (context.ownership.hasJoined || context.host.now() < this.#startsUntil) return undefined
-    return this.#error('ERR_EMPTY_RING', NOT_JOINED)
+    return this.#errors.of('ERR_EMPTY_RING', NOT_JOINED)
   }
 
   /** Returns for how long a shard's owner has failed to answer, in milliseconds. */
@@ -174,7 +180,7 @@ export class MapClient {
   refuseAll(): void {
     for (const request of this.#requests()) {
       request.isRetry ||= request.sequence > 0 && request.attempts.length > 0
-      if (request.state === 'open') this.#fail(request, this.#definite(request, emptyRing(this.#holder.context)))
+      if (request.state === 'open') this.#fail(request, this.#errors.definite(request, emptyRing(this.#holder.context)))
     }
   }
 
@@ -196,13 +202,10 @@ export class MapClient {
     if (held.length > 0) this.#ready = held.concat(this.#ready)
   }
 
-  /**
-   * Returns the rounds for which a request waits. There are none if it has a time limit of its own, or if the next
-   * request of a browser may be waiting for it.
-   */
+  /** Returns the rounds for which a request waits. A browser's next request may be waiting for an announced write. */
   #roundsOf(request: Request): Rounds | undefined {
     for (const { operation, options } of request.calls)
-      if (options.fallback !== undefined || isAnnounced(operation)) return undefined
+      if (isUrgent(options) || isAnnounced(operation)) return undefined
     return isPrompt(request) ? this.#rounds.prompt : this.#rounds.writes
   }
 
@@ -243,7 +246,7 @@ export class MapClient {
     else if ((current.queue?.size ?? 0) >= MAX_QUEUED.perKey || this.#queued >= MAX_QUEUED.total)
       return this.#reject(
         call,
-        this.#error('ERR_BUSY', 'was refused, because too many operations are waiting: retry later'),
+        this.#errors.of('ERR_BUSY', 'was refused, because too many operations are waiting: retry later'),
       )
     else {
       call.queue = (current.queue ??= new Set()).add(call)
@@ -372,7 +375,7 @@ export class MapClient {
     const { timeoutMs = DEFAULT_TIMEOUT_MS, fallback } = options
     const ageMs = now - call.startedAt
     let waitMs = timeoutMs - ageMs
-    if (waitMs <= 0) return this.#cancel(call, this.#timeout(call, timeoutMs))
+    if (waitMs <= 0) return this.#cancel(call, this.#errors.timeout(call, timeoutMs))
     if (fallback !== undefined && !call.hasFallenBack) {
       const silentMs = this.silentMs(call.request?.shard ?? shardOf(call.key))
       // A process that has just started waits longer before it runs the fallback, which counts requests locally. The
@@ -393,24 +396,17 @@ export class MapClient {
   /** Sends a read to another holder if the holders asked so far are slow. Returns the delay until the next check. */
   #hurry({ request }: Call): number {
     if (request === undefined || request.attempts.length === 0) return SLOW_MS
-    const leftMs = this.#untilSlow(request)
+    const leftMs = this.#routing.untilSlow(request)
     if (leftMs > 0 || request.state !== 'open' || request.timer !== undefined) return leftMs || SLOW_MS
     this.#dispatchAgain(request)
-    return this.#untilSlow(request) || SLOW_MS
-  }
-
-  /** Returns the time until all members that a request waits for are slow. */
-  #untilSlow({ attempts }: Request): number {
-    let leftMs = 0
-    for (const { member } of attempts) leftMs = Math.max(leftMs, SLOW_MS - this.#connections.silentMs(member))
-    return leftMs
+    return this.#routing.untilSlow(request) || SLOW_MS
   }
 
   #dispatchAgain(request: Request): void {
     const holder = this.#holder
     // A timeout does not count the time for which this process was paused, but the holders forget results meanwhile.
     if (request.isRetry && holder.context.host.elapsed() - request.sentAt > MAX_TIMEOUT_MS)
-      this.#fail(request, this.#definite(request, new Error('this process was paused for too long')))
+      this.#fail(request, this.#errors.definite(request, new Error('this process was paused for too long')))
     else holder.batch(() => this.#dispatch(request, this.#route()))
   }
 
@@ -419,9 +415,9 @@ export class MapClient {
     const { context, shards } = this.#holder
     const mayFailFast = !route.isOpen && request.calls.every(({ options }) => options.failsFast)
     const refusal = route.isRefusing ? emptyRing(context) : mayFailFast ? this.checkReachable() : undefined
-    if (refusal !== undefined) return this.#fail(request, this.#definite(request, refusal))
-    const member = route.isOpen ? this.#choose(request) : undefined
-    if (member === undefined) return void (this.#untilSlow(request) === 0 && this.#backOff(request, route.now))
+    if (refusal !== undefined) return this.#fail(request, this.#errors.definite(request, refusal))
+    const member = route.isOpen ? this.#routing.choose(request) : undefined
+    if (member === undefined) return void (this.#routing.untilSlow(request) === 0 && this.#backOff(request, route.now))
     const attempt = new RequestAttempt(request, member, this.#onReply)
     request.attempts = request.attempts.length === 0 ? [attempt] : [...request.attempts, attempt]
     if (member === context.ownership.self.name) return this.#serveLocally(attempt)
@@ -434,34 +430,6 @@ export class MapClient {
     }
     attempt.ticket = this.#connections.send(this.#service.name, sent, isPrompt(request), attempt)
     if (attempt.ticket === 0) this.#onReply(attempt, RETRY)
-  }
-
-  /**
-   * Chooses the member to send a request to. A write goes to the key's owner. A read prefers this node, and then the
-   * members with a copy that are not slow.
-   */
-  #choose({ shard, sequence, first, attempts, refusals }: Request): string | undefined {
-    const { context, shards } = this.#holder
-    const owner = context.ownership.placement.owner(shard)?.name
-    if (sequence > 0) return attempts.length + refusals.length === 0 ? owner : undefined
-    const self = context.ownership.self.name
-    const holders = shards.view?.holdersOf(shard) ?? []
-    const ownRank = this.#service.needsOwner(shard, first.key, first.operation) ? 2 : 3
-    let best: string | undefined
-    let bestRank = 0
-    for (let i = -1; i < holders.length; i++) {
-      const name = i < 0 ? owner : holders[i]?.name
-      if (name === undefined || name === best || refusals.includes(name) || isAsked(attempts, name)) continue
-      const rank = name === self ? ownRank : this.#isSlow(name) ? 1 : 2
-      if (rank <= bestRank) continue
-      best = name
-      bestRank = rank
-    }
-    return best
-  }
-
-  #isSlow(member: string): boolean {
-    return this.#connections.silentMs(member) >= SLOW_MS
   }
 
   #serveLocally(attempt: RequestAttempt): void {
@@ -492,10 +460,14 @@ export class MapClient {
     let outcomes: (string | Error)[]
     try {
       outcomes = decodeOutcomes(reply, request.operations.length)
-      if (reply.status === STATUSES.failed) return this.#fail(request, this.#definite(request, outcomes[0] as Error))
+      if (reply.status === STATUSES.failed)
+        return this.#fail(request, this.#errors.definite(request, outcomes[0] as Error))
       for (const call of request.calls) this.#settle(call, outcomes[call.position])
     } catch (cause) {
-      return this.#fail(request, this.#error('ERR_MEMBER_LOST', `got a malformed reply from ${attempt.member}`, cause))
+      return this.#fail(
+        request,
+        this.#errors.of('ERR_MEMBER_LOST', `got a malformed reply from ${attempt.member}`, cause),
+      )
     }
     const isHot = request.operations.length > 1 || (request.queue?.size ?? 0) > 1
     const wasImmediate = attempt.ticket === 0 && this.#holder.shards.isInBatch
@@ -513,7 +485,8 @@ export class MapClient {
     if (status === STATUSES.superseded && request.sequence > 0) {
       request.slot = this.#newSlot() // a faulty member has used the old one
       request.sequence = 1
-      if (request.isRetry) return this.#fail(request, this.#definite(request, new Error('its result is unknown')))
+      if (request.isRetry)
+        return this.#fail(request, this.#errors.definite(request, new Error('its result is unknown')))
     }
     request.isRetry ||= status === STATUSES.interrupted && request.sequence > 0
     request.refusals = [...request.refusals, member]
@@ -621,42 +594,6 @@ export class MapClient {
     else this.#unordered.delete(request)
     if (this.#waiters.size > 0) this.#waiters.notify()
   }
-
-  #timeout({ request }: Call, timeoutMs: number): HearsayError {
-    const { context, isCutOff, shards, problems } = this.#holder
-    const { ownership } = context
-    const [asked] = request?.attempts ?? []
-    if (asked === undefined) {
-      if (!ownership.hasJoined) return this.#error('ERR_EMPTY_RING', NOT_JOINED)
-      if (ownership.placement.candidates.length === 0 && ownership.isReady && !this.#holder.expectsOwner)
-        return this.#definite(request, emptyRing(context))
-    }
-    const obstacle =
-      isCutOff || !context.hasQuorum()
-        ? context.describeNoQuorum()
-        : shards.hasUnavailable
-          ? problems.unavailable().message
-          : 'its owner is unavailable, or the key is moving'
-    const problem =
-      asked === undefined
-        ? `was not served within ${timeoutMs} ms: ${request === undefined ? 'it has waited for earlier ones' : obstacle}`
-        : `got no response from ${asked.member} within ${timeoutMs} ms`
-    return this.#error('ERR_TIMEOUT', `${problem}; it may or may not have run`)
-  }
-
-  /**
-   * Chooses the error for a failed request. That is normally `error`, which tells the caller that nothing has changed.
-   * If an earlier attempt may have run, it is `ERR_MEMBER_LOST` instead.
-   */
-  #definite<E extends Error>(request: Request | undefined, error: E): E | HearsayError {
-    return request?.isRetry === true
-      ? this.#error('ERR_MEMBER_LOST', `may have run, and cannot be retried: ${error.message}`, error)
-      : error
-  }
-
-  #error(code: HearsayError['code'], problem: string, cause?: unknown): HearsayError {
-    return new HearsayError(code, `the request for a key in ${this.#service.subject} ${problem}`, { cause })
-  }
 }
 
 /** Returns whether a read may be answered without a call. */
@@ -664,14 +601,13 @@ function isPlain({ signal }: CallOptions): boolean {
   return signal === undefined && !REQUESTS.hasSubscribers
 }
 
+function isUrgent({ timeoutMs = DEFAULT_TIMEOUT_MS, fallback }: CallOptions): boolean {
+  return Math.min(timeoutMs, fallback?.afterMs ?? timeoutMs) < URGENT_MS
+}
+
 /** Returns whether the member that gets a request can answer it by itself. */
 function isPrompt({ sequence, operations }: Request): boolean {
   return sequence === 0 || operations.every(isLazy)
-}
-
-function isAsked(attempts: readonly RequestAttempt[], member: string): boolean {
-  for (const attempt of attempts) if (attempt.member === member) return true
-  return false
 }
 
 function without(attempts: readonly RequestAttempt[], attempt: RequestAttempt): RequestAttempt[] {

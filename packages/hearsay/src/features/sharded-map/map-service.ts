@@ -96,9 +96,13 @@ export class MapService implements Server {
     this.#holder.batch(action)
   }
 
-  /** Returns false if this node is sure to have no copy of a shard. */
+  /** Returns false if this node is sure not to be among a shard's holders. */
   mayHold(id: number): boolean {
-    return this.#shards.local.get(id) !== undefined || this.#holder.context.ownership.isOwner(id)
+    const { local, view } = this.#shards
+    const { name } = this.#holder.context.ownership.self
+    if (local.get(id) !== undefined) return true
+    for (const holder of view?.holdersOf(id) ?? []) if (holder.name === name) return true
+    return false
   }
 
   /** Answers a read from this node's own copy. Returns undefined if the read must be sent as a request instead. */
