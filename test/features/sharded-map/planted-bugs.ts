@@ -31,7 +31,7 @@ export interface PlantedBug {
   readonly verdict?: RegExp
 }
 
-/** The first four break primary-backup replication, the next five one safety rule each, then two the storage, one the merge, and two the quorum. */
+/** The first five break primary-backup replication, the next five one safety rule each, then two the storage, one the merge, and two the quorum. */
 export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
   "a response before the backup's acknowledgment": {
     plant: () => wrap(Shard.prototype, 'afterPending', (_, __, callback) => void callback(true)),
@@ -41,6 +41,15 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
       wrap(Link.prototype, 'send', (_, send, ...args) => (args[0].type === 'offer' ? undefined : send(...args))),
   },
   'a retry that applies twice': { plant: () => wrap(ShardTable.prototype, 'resultOf', () => undefined) },
+  'a read that overlooks a relayed write': {
+    plant: () =>
+      wrap(Replication.prototype, 'read', (self, read, id, key, allowsPending) => {
+        const shard = self.local.get(id)
+        return !allowsPending && shard !== undefined && shard.relayed > 0
+          ? shard.copy.get(key)
+          : read(id, key, allowsPending)
+      }),
+  },
   'readiness before the copies exist': {
     verdict: /^(not linearizable|an operation failed|a loss was reported)/, // the killed members had the only copies
     plant() {

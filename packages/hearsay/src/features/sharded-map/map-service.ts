@@ -313,10 +313,12 @@ export class MapService implements Server {
 
   #assertRoom(shard: LocalShard, key: string, entry: Entry | undefined): void {
     const refusal = checkRoom(this.#holder, shard, key, entry)
-    if (refusal?.code === 'ERR_STORE_FULL')
-      this.#holder.problems.onFull('is full, and refuses writes that need more memory')
+    // After the batch, so that the warning follows those of the batch's earlier writes.
+    if (refusal?.code === 'ERR_STORE_FULL') this.#holder.context.host.afterCallback(this.#reportFull)
     if (refusal !== undefined) throw refusal
   }
+
+  readonly #reportFull = (): void => this.#holder.problems.onFull('is full, and refuses writes that need more memory')
 
   /** Returns a key's count from `#unstored`, unless another owner has changed the key since. */
   #unstoredEntry(key: string, shard: LocalShard): Entry | undefined {
