@@ -14,6 +14,7 @@ export type Whereabouts = 'reachable' | 'replaced' | 'removed'
 export class FileAnchor {
   readonly #path: string
   readonly #fd: number
+  readonly #id: string
   /** The folders above the file, each with its identity, from the root down. */
   readonly #folders: (readonly [path: string, id: string | undefined])[] = []
 
@@ -22,13 +23,13 @@ export class FileAnchor {
     for (let child = this.#path; dirname(child) !== child; child = dirname(child))
       this.#folders.unshift([dirname(child), idAt(dirname(child))])
     this.#fd = openSync(this.#path, 'r')
+    this.#id = idOf(fstatSync(this.#fd, { bigint: true }))
   }
 
   /** It is synchronous, so that a commit does not wait for libuv's thread pool. */
   locate(): Whereabouts {
-    const stats = fstatSync(this.#fd, { bigint: true })
-    if (idAt(this.#path) === idOf(stats)) return 'reachable'
-    if (stats.nlink === 0n) return 'removed'
+    if (idAt(this.#path) === this.#id) return 'reachable'
+    if (fstatSync(this.#fd).nlink === 0) return 'removed'
     const [changed] = this.#folders.find(([path, id]) => idAt(path) !== id) ?? []
     return changed !== undefined && idAt(changed) === undefined ? 'reachable' : 'replaced'
   }
