@@ -305,9 +305,11 @@ export class MapService implements Server {
       result: { slot, sequence, response },
       startsAfter: 0,
     }
-    if (remote === undefined || isLazyBatch || !shards.mayRelay(shard, remote.peer))
-      shards.write(shard, change, undefined, mode)
-    else shards.write(shard, change, confirmAfter(response, remote, shards), 'relayed', remote)
+    // The response of a relayed write is sent three times, so it must be a short one.
+    const isRelayed =
+      remote !== undefined && !isLazyBatch && operations.length === 1 && shards.mayRelay(shard, remote.peer)
+    if (isRelayed) shards.write(shard, change, confirmAfter(response, remote, shards), 'relayed', remote)
+    else shards.write(shard, change, undefined, mode)
     return response
   }
 

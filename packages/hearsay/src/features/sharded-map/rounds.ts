@@ -60,7 +60,9 @@ export class Rounds {
   /** Call it once for each request that has been admitted. */
   onFinished({ round }: Request): void {
     this.#inFlight--
-    if (round === this.#number && --this.#open === 0 && this.#isRunning) this.#onEnd()
+    const isLastOfRound = round === this.#number && --this.#open === 0 && this.#isRunning
+    if (isLastOfRound && this.#held.length > 0) this.#onEnd()
+    else if (isLastOfRound) this.end()
   }
 
   /** Ends the running round, if there is one, and returns the requests that have waited for it. */
