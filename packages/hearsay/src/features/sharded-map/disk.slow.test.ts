@@ -115,6 +115,29 @@ function recordObserver(onRecord: (record: Uint8Array) => unknown): Plugin {
 }
 
 describe('a map with a data directory', () => {
+  it.each(['returns', 'is removed'])(
+    'waits for the copy of a restarted worker while a sibling has it open, until it %s',
+    async (end) => {
+      const servers = new Servers('one host', 1, { ...AVAILABLE, backups: 0 })
+      const survivor = await servers.start([0, 1])
+      await servers.write(survivor)
+      servers.kill([1])
+      const mount = servers.disk(0).mount()
+      const folder = `/data/maps/${(await mount.files.list('/data/maps')).join()}`
+      const paths = (await mount.files.list(folder)).map((copy) => `${folder}/${copy}`)
+      const opened = await Promise.all(paths.map((path) => mount.openStorage(path, () => {}).catch(() => undefined)))
+      const [held] = opened.filter((storage) => storage !== undefined)
+      await servers.launch(1)
+      await servers.net.advance(3000)
+      expect([held !== undefined, servers.losses]).toEqual([true, 0])
+      if (end === 'is removed') await held?.clear?.()
+      await held?.close?.()
+      await servers.net.advance(3000)
+      const isWhole = (await servers.keys(survivor)).length === KEYS.length
+      expect([isWhole, servers.losses]).toEqual(end === 'returns' ? [true, 0] : [false, 2])
+    },
+  )
+
   it('outlasts a power cut of a single server, and its TTLs count the time in between', async () => {
     const servers = await filled('one host')
     const { net } = servers

@@ -2,7 +2,7 @@ import { OUTAGE_MS } from '../../../core/outage.ts'
 import { awaitedIn, type Outage, type Outages } from './history.ts'
 import { LossReports } from './loss-reports.ts'
 import type { ReplicaContext } from './replica-context.ts'
-import type { View, ViewMember } from './view.ts'
+import type { Replica, View, ViewMember } from './view.ts'
 import type { ViewChange } from './view-change.ts'
 import { until, type Work } from './work.ts'
 
@@ -150,9 +150,8 @@ export class Recovery {
     }
     this.#waitingSince = undefined
     // If a member has returned under the same name but without its stored copy, that copy is lost. A machine that is
-    // present decides that by its own search, because an exiting process may still have the copy open.
-    const isPresent = ({ machine }: ViewMember): boolean =>
-      machine !== 0 && withDisks.some((one) => one.machine === machine)
+    // present decides that by its own search, because a process that is exiting or starting may have the copy open.
+    const isPresent = (member: ViewMember): boolean => withDisks.some((one) => sharesDirectory(one, member))
     for (const member of away.flatMap(awaitedIn))
       if (member.hasDisk && hasReturned(member) && !isPresent(member)) history.exited.add(member.id)
     return away.length === 0 ? outages : history.outagesIn(present, owner.register !== undefined)
@@ -208,8 +207,8 @@ export class Recovery {
   /** After a search has found nothing, the missing copies of this machine are gone, for example because they were damaged. */
   #onSearched(change: Readonly<ViewChange>): void {
     const { self } = this.#replica
-    if (change !== this.#replica.change || self.cluster === 0) return
-    for (const { id, machine, hasDisk } of this.awaited) if (hasDisk && machine === self.machine) this.onExited(id)
+    if (change !== this.#replica.change) return
+    for (const member of this.awaited) if (member.hasDisk && sharesDirectory(self, member)) this.onExited(member.id)
   }
 
   /** Gives up on members that have been silent for too long. Starts a view change, which tells the other members. */
@@ -219,4 +218,9 @@ export class Recovery {
     if (this.#replica.change.phase !== 'settled') for (const id of ids) this.#deadlines.delete(id) // or each tick would restart
     viewChanger.restart()
   }
+}
+
+/** Without a quorum, machines have no ids. Only the processes that have run side by side are then known to share one. */
+function sharesDirectory(present: Replica, { machine, group }: Replica): boolean {
+  return present.cluster === 0 ? group !== '' && group === present.group : machine !== 0 && machine === present.machine
 }
