@@ -6,7 +6,7 @@ import type { Answer, Origin } from './protocol/protocol.ts'
 import { MAP_PROTOCOL, MAP_TAGS, type MapEvent, MapLayer, type MapMessage } from './protocol/requests.ts'
 import { capacityAfter, join, Rope } from './protocol/rope.ts'
 import { INTERRUPTED, RETRY, type Reply, served } from './reply.ts'
-import { type Timer, Timers } from './timers.ts'
+import { Timers } from './timers.ts'
 import { valueBytesOf } from './wire.ts'
 
 /** The approximate memory of a request or a reply, apart from its payload. */
@@ -155,8 +155,8 @@ export class Connections {
   readonly #byPeer = new Map<PeerId, Connection>()
   readonly #attempts = new Map<Ticket, Attempt>()
   #due: Connection[] = []
-  /** Set while a connection may be `waiting`. */
-  #confirmTimer: Timer | undefined
+  /** True while a connection may be `waiting`. */
+  #areConfirmationsDue = false
   #lastId = 0
 
   constructor(context: PluginContext, serverOf: (map: string) => Server | undefined) {
@@ -326,11 +326,13 @@ export class Connections {
   #flushLater(connection: Connection): void {
     if (connection.queuedBytes >= MESSAGE_BYTES) return this.#flushSoon(connection)
     if (connection.state === 'idle') connection.state = 'waiting'
-    this.#confirmTimer ??= this.timers.set(this.#context.host.now(), CONFIRM_MS, this.#sendConfirmations, undefined)
+    if (this.#areConfirmationsDue) return
+    this.#areConfirmationsDue = true
+    this.timers.set(this.#context.host.now(), CONFIRM_MS, this.#sendConfirmations, undefined)
   }
 
   readonly #sendConfirmations = (): void => {
-    this.#confirmTimer = undefined
+    this.#areConfirmationsDue = false
     for (const connection of this.#byPeer.values()) if (connection.state === 'waiting') this.#flushSoon(connection)
   }
 
