@@ -30,7 +30,7 @@ export const MOVING_MS = 1000
  */
 const STARTING_MS = 3000
 /** A call with a shorter time limit waits for no round. */
-const URGENT_MS = 100
+const URGENT_MS = 200
 /** The most operations that may be queued behind an earlier operation on the same key: per key, and in total. */
 const MAX_QUEUED = { perKey: 50_000, total: 250_000 } as const
 /**

@@ -5,8 +5,11 @@ import type { Timer, Timers } from './timers.ts'
 const BUSY_REQUESTS = 8
 /** This many requests share their messages well enough, so they wait no longer. */
 const FULL_REQUESTS = 128
-/** The longest wait for a round. One that takes longer has a slow holder, which must not delay the other keys. */
-const MAX_WAIT_MS = 10
+/**
+ * Requests wait for a round in steps of `stepMs`, for as long as each step ends some of its requests. Otherwise it has a
+ * slow holder, which must not delay the other keys.
+ */
+const WAIT = { stepMs: 10, maxSteps: 4 } as const
 
 /**
  * Sends the requests of a busy member in rounds: those that are called during one round leave together when it has ended.
@@ -40,7 +43,7 @@ export class Rounds {
   admit(request: Request, now: number): boolean {
     if (this.#isRunning) {
       this.#held.push(request)
-      this.#timer ??= this.#timers.set(now, MAX_WAIT_MS, this.#onEnd, undefined)
+      if (this.#timer === undefined) this.#wait(now, 1)
       return false
     }
     request.rounds = this
@@ -74,6 +77,13 @@ export class Rounds {
     this.#isRunning = false
     this.#advance()
     return held
+  }
+
+  #wait(now: number, step: number): void {
+    const openBefore = this.#open
+    const onTimeout = (): void =>
+      this.#open < openBefore && step < WAIT.maxSteps ? this.#wait(now + WAIT.stepMs, step + 1) : this.#onEnd()
+    this.#timer = this.#timers.set(now, WAIT.stepMs, onTimeout, undefined)
   }
 
   #advance(): void {

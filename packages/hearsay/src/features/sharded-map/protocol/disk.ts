@@ -19,6 +19,9 @@ const MAX_IDS = 256
  */
 const BATCH_SHARES = { steps: 8, compaction: 1 / 8 } as const
 
+/** See {@link Disk.isCrowded}. */
+const CROWDED_SHARDS = 8
+
 /** The copies of a map in this node's data directory. */
 export interface Directory {
   /** Whether the directory has a copy that has been set aside as damaged. */
@@ -115,6 +118,11 @@ export class Disk {
   /** Whether this member may be an owner in a view that takes writes: its id is stored, and its disk works. */
   get isWritable(): boolean {
     return this.#hasStoredId && !this.hasFailed
+  }
+
+  /** Whether the next batch could begin, and has the changes of many writers. */
+  get isCrowded(): boolean {
+    return this.#writing === undefined && this.#batched.size + this.#outdated.size >= CROWDED_SHARDS
   }
 
   get isWriting(): boolean {

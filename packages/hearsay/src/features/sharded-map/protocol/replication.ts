@@ -114,6 +114,7 @@ export class Replication implements ReplicatedShards, ReplicaContext {
   #isFull = false
   #hadDiskFailed = false
   #isFlushDue = false
+  #isWriteDue = false
   /** During a {@link batch}: its time, and whether the lease holds, once an operation has asked. */
   #batch: { readonly now: number; isInTerm: boolean | undefined } | undefined
 
@@ -652,7 +653,7 @@ export class Replication implements ReplicatedShards, ReplicaContext {
     if (work !== undefined && !this.#timers.has(TIMERS.step))
       if (advance(work, () => work === viewChanger.work) || work !== viewChanger.work) this.#setTimer(TIMERS.step, 0)
     if (this.local.growth > 0) this.#onGrowth()
-    this.disk?.flush()
+    this.#writeSoon()
     const wasFull = this.#isFull
     const hadDiskFailed = this.#hadDiskFailed
     this.#hadDiskFailed = this.hasDiskFailed
@@ -669,6 +670,21 @@ export class Replication implements ReplicatedShards, ReplicaContext {
     }
     if (isActive) this.#setTimer(TIMERS.tick, TICK_MS)
     this.#isFlushDue = false
+  }
+
+  /** Call it after a `write-due` event. */
+  flushDisk(): void {
+    this.#isWriteDue = false
+    if (this.isClosed) return
+    this.disk?.flush()
+    this.#setTimer(TIMERS.tick, TICK_MS)
+  }
+
+  #writeSoon(): void {
+    if (this.#isWriteDue) return
+    this.#isWriteDue = this.disk?.isCrowded === true && this.change.phase === 'settled'
+    if (this.#isWriteDue) this.emit('write-due')
+    else this.disk?.flush()
   }
 
   close(): void {
