@@ -37,7 +37,7 @@ const RECORDED = {
   'map read': { datagrams: 0, writes: 1.55, bytes: 69, timers: 1.13 },
   'map write of 1 KiB': { datagrams: 0, writes: 4.66, bytes: 2212, timers: 2.13 },
   'burst of 64 map reads': { datagrams: 0, writes: 14.12, bytes: 1460, timers: 4.45 },
-  'burst of 64 map writes': { datagrams: 0, writes: 143.15, bytes: 11_864, timers: 63.6 },
+  'burst of 64 map writes': { datagrams: 0, writes: 131.19, bytes: 11_864, timers: 19.2 },
   '64 callers that each increment one key 10 times': { datagrams: 0, writes: 78.78, bytes: 25_080, timers: 55.38 },
   'web request with a rate limit and a session': { datagrams: 0, writes: 5.04, bytes: 384, timers: 3.63 },
   'idle second with keys that expire': { datagrams: 67.15, writes: 0, bytes: 8157, timers: 51.1 },
@@ -49,11 +49,11 @@ const RECORDED = {
  */
 const RECORDED_ALLOCATIONS = {
   'map read': 24_600,
-  'map write of 1 KiB': 62_600,
-  'burst of 64 map reads': 465_000,
-  'burst of 64 map writes': 1_600_000,
-  '64 callers that each increment one key 10 times': 3_480_000,
-  'web request with a rate limit and a session': 66_200,
+  'map write of 1 KiB': 56_000,
+  'burst of 64 map reads': 312_000,
+  'burst of 64 map writes': 1_140_000,
+  '64 callers that each increment one key 10 times': 2_550_000,
+  'web request with a rate limit and a session': 58_200,
 } satisfies Partial<Record<keyof typeof RECORDED, number>>
 
 type Allocations = Record<keyof typeof RECORDED_ALLOCATIONS, number>

@@ -132,7 +132,6 @@ export class Holder extends BaseRing<ShardedMapEvents> {
     const { host } = this.context
     if (event.type === 'awaiting') this.#onAwaiting()
     if (event.type === 'send-due') host.afterCallback(this.#flushReplication)
-    else if (event.type === 'write-due') host.defer(() => this.context.run(() => this.#replication.flushDisk()))
     else if (event.type === 'diverged') this.#onDiverged(event.member)
     else if (event.type === 'loss') this.#onLoss(event.members)
     else if (event.type === 'gave-up') this.problems.onGaveUp(event.members)

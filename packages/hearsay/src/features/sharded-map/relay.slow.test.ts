@@ -75,7 +75,7 @@ describe('a relayed write', () => {
   })
 })
 
-describe('the writes of a busy member', () => {
+describe('the requests of a busy member', () => {
   it('wait for at most one round, even if a holder of some of them is silent', async () => {
     const { net, members } = await start(4)
     const [caller, silent] = members
@@ -90,6 +90,22 @@ describe('the writes of a busy member', () => {
     expect(net.now - startedAt).toBeGreaterThanOrEqual(10)
     expect(net.now - startedAt).toBeLessThan(25)
     expect(await net.settle(waiting)).not.toContain(false)
+  })
+
+  it('wait for no round if they come one by one, even after a burst', async () => {
+    const { net, members, all } = await start(3, {}, 1, { latency: 10 })
+    const { map } = members[0]
+    await all((key) => map.get(key))
+    const burst = Promise.all(KEYS.map((key) => map.get(key)))
+    const times: number[] = []
+    for (const key of KEYS) {
+      const startedAt = net.now
+      void map.get(key).then(() => times.push(net.now - startedAt))
+      await net.advance(0.5)
+    }
+    await net.settle(burst)
+    await net.advance(100)
+    expect(Math.max(...times.slice(KEYS.length / 2))).toBeLessThan(22)
   })
 
   it('leave no delay behind for a single write', async () => {

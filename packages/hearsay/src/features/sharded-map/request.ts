@@ -81,7 +81,7 @@ export class Request implements Batch {
   /** The number of calls that have not ended. */
   openCalls = 1
   queue: Set<Call> | undefined
-  /** The rounds that have admitted the request, if any, and the number of its round there. */
+  /** The rounds that the request belongs to, if any, and the number of its round there. That is 0 while it is held. */
   rounds: Rounds | undefined
   round = 0
   /** The attempts in flight, one per member. Only a read is sent to several members at once. */

@@ -1,8 +1,8 @@
 import type { Request } from './request.ts'
 import type { Timer, Timers } from './timers.ts'
 
-/** With fewer requests in flight, a request is sent at once. */
-const BUSY_REQUESTS = 8
+/** A callback that makes this many requests is a burst. */
+const BURST_REQUESTS = 8
 /** This many requests share their messages well enough, so they wait no longer. */
 const FULL_REQUESTS = 128
 /**
@@ -12,8 +12,9 @@ const FULL_REQUESTS = 128
 const WAIT = { stepMs: 10, maxSteps: 4 } as const
 
 /**
- * Sends the requests of a busy member in rounds: those that are called during one round leave together when it has ended.
- * A round takes a few messages for each member, however many requests it has.
+ * Sends requests that come in bursts in rounds: those that are called during one round leave together when it has ended.
+ * A round takes a few messages for each member, however many requests it has. Requests that come one by one form no
+ * rounds, however many are in flight, because their callers would only wait longer.
  */
 export class Rounds {
   readonly #timers: Timers
@@ -22,8 +23,10 @@ export class Rounds {
   #number = 1
   /** The requests with that number that have not ended. */
   #open = 0
-  /** The requests of any number that have not ended. */
-  #inFlight = 0
+  /** The new requests of the current batch. */
+  #new = 0
+  /** Whether there has been a burst since the last round began. */
+  #hadBurst = false
   #isRunning = false
   #held: Request[] = []
   /** Set while requests are held. */
@@ -41,28 +44,30 @@ export class Rounds {
 
   /** Returns whether a request may be sent now. Otherwise it is held until {@link end}. */
   admit(request: Request, now: number): boolean {
+    if (request.rounds === undefined) this.#new++
+    request.rounds = this
     if (this.#isRunning) {
       this.#held.push(request)
       if (this.#timer === undefined) this.#wait(now, 1)
       return false
     }
-    request.rounds = this
     request.round = this.#number
     this.#open++
-    this.#inFlight++
     return true
   }
 
-  /** Call it after a batch of requests. Its requests become a round if the member is busy. */
+  /** Call it after a batch of requests. They become a round if there has been a burst. */
   onSent(): void {
-    if (this.#isRunning || this.#open === 0) return
-    if (this.#inFlight >= BUSY_REQUESTS) this.#isRunning = true
-    else this.#advance()
+    this.#hadBurst ||= this.#new >= BURST_REQUESTS
+    this.#new = 0
+    if (this.#isRunning) return
+    this.#isRunning = this.#hadBurst && this.#open >= BURST_REQUESTS
+    this.#hadBurst = false
+    if (!this.#isRunning && this.#open > 0) this.#advance()
   }
 
-  /** Call it once for each request that has been admitted. */
+  /** Call it once for each request that has been passed to {@link admit}. */
   onFinished({ round }: Request): void {
-    this.#inFlight--
     const isLastOfRound = round === this.#number && --this.#open === 0 && this.#isRunning
     if (isLastOfRound && this.#held.length > 0) this.#onEnd()
     else if (isLastOfRound) this.end()

@@ -62,6 +62,7 @@ class Holder {
       wake() {},
       wakeLater() {},
       wakeAfter: (delayMs) => (this.wakeAt = this.now + delayMs),
+      wakeShortly() {},
       readOlder: () => new ShardCopy(),
     })
     let loaded = 0

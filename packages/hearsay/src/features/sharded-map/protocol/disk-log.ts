@@ -48,7 +48,6 @@ export class DiskLog {
   readonly #clocks: Clocks
   readonly #rows: RowWriter
   readonly #snapshots: Map<number, Snapshot>
-  #snapshotBytes = 0
   #firstRow: number
   /** The latest compaction removes the rows before this one. */
   #compactedRow = 0
@@ -62,7 +61,6 @@ export class DiskLog {
     this.#clocks = clocks
     this.#rows = new RowWriter(state.nextRow, clocks)
     this.#snapshots = new Map(state.snapshots)
-    for (const { bytes } of state.snapshots.values()) this.#snapshotBytes += bytes
     this.#firstRow = state.firstRow
     this.#garbageBytes = state.garbageBytes
     const ageMs = Math.max(0, clocks.wallClock() - state.garbageSince)
@@ -101,7 +99,6 @@ export class DiskLog {
     const body = takeScratch()
     this.#forget(shard, now)
     this.#snapshots.set(shard, { row: this.#rows.append('snapshot', shard, body, now), bytes: body.length, view })
-    this.#snapshotBytes += body.length
   }
 
   appendDrop(shard: number): void {
@@ -112,15 +109,15 @@ export class DiskLog {
   }
 
   /**
-   * Begins a compaction if the garbage outweighs the rest of the log, or is too old.
+   * Begins a compaction if the garbage outweighs the entries' memory, or is too old. Like the work of a compaction, that
+   * memory grows with the number of entries as well as their size.
    * @param memory - What the member's entries use. A removal is a small step, so only this shows how much it has freed.
    */
   compactIfDue(memory: number, now: number): void {
     this.#peakMemory = Math.max(this.#peakMemory, memory)
     if (this.isCompacting || this.#garbageBytes === 0) return
     const freedBytes = this.#peakMemory - memory
-    const liveBytes = this.#snapshotBytes - freedBytes
-    const isWasteful = this.#garbageBytes + freedBytes > Math.max(liveBytes, TUNING.diskGarbageBytes)
+    const isWasteful = this.#garbageBytes + freedBytes > Math.max(memory, TUNING.diskGarbageBytes)
     if (!isWasteful && now < this.compactionDeadline) return
     this.#compactedRow = this.#rows.endRow()
     this.#garbageBytes = 0
@@ -158,7 +155,6 @@ export class DiskLog {
     const snapshot = this.#snapshots.get(shard)
     if (snapshot === undefined) return
     this.#snapshots.delete(shard)
-    this.#snapshotBytes -= snapshot.bytes
     if (snapshot.row >= this.#compactedRow) this.#addGarbage(snapshot.bytes, now)
   }
 

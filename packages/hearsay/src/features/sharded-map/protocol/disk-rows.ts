@@ -8,6 +8,7 @@ import { ByteReader, ByteWriter, DecodeError, Slab } from 'hearsay-common'
 import { crc32 } from '../../../codec/index.ts'
 import type { RecordStorage, StorageWrite } from '../../../core/record-storage.ts'
 import { RowKeys } from '../../../core/row-keys.ts'
+import { capacityAfter } from './rope.ts'
 import { SHARD_COUNT } from './shards.ts'
 
 /**
@@ -108,7 +109,7 @@ export class RowWriter {
       if (number < firstRow) continue
       writes.push([ROW_KEYS.keyOf(number), withChecksum(bytes.subarray(offset, offsets[i + 1]), number)])
     }
-    this.#into = new ByteWriter(SLAB)
+    this.#into = new ByteWriter(SLAB, capacityAfter(bytes.length))
     this.#offsets = []
     this.endRow()
   }

@@ -2,6 +2,7 @@ import { invariant } from '../../../core/invariant.ts'
 import type { Ballot } from '../../../core/ports.ts'
 import type { StorageWrite } from '../../../core/record-storage.ts'
 import { DiskLog, type Step } from './disk-log.ts'
+import { GroupCommit } from './group-commit.ts'
 import type { History } from './history.ts'
 import type { ShardCopy } from './shard-copy.ts'
 import type { ShardTable } from './shard-table.ts'
@@ -18,9 +19,6 @@ const MAX_IDS = 256
  * mark their shards. A batch takes `compaction` of a compaction's snapshots, or else twice the size of its changes.
  */
 const BATCH_SHARES = { steps: 8, compaction: 1 / 8 } as const
-
-/** See {@link Disk.isCrowded}. */
-const CROWDED_SHARDS = 8
 
 /** The copies of a map in this node's data directory. */
 export interface Directory {
@@ -51,6 +49,8 @@ export interface DiskOwner extends LoaderOwner {
   wakeLater(): unknown
   /** Asks for a call of {@link Disk.flush} after a delay, unless an earlier such request is still open. */
   wakeAfter(delayMs: number): void
+  /** The same, for a few milliseconds, and whatever other request is open. */
+  wakeShortly(delayMs: number): void
 }
 
 /**
@@ -95,6 +95,7 @@ export class Disk {
   #head: StorageWrite | undefined
   #waiting: (() => unknown)[] = []
   #writing: { readonly shards: Set<number>; readonly waiting: (() => unknown)[] } | undefined
+  readonly #groupCommit = new GroupCommit()
   #isUrgent = false
   /** Whether this member's id would survive a crash. It never becomes false again. */
   #hasStoredId = false
@@ -118,11 +119,6 @@ export class Disk {
   /** Whether this member may be an owner in a view that takes writes: its id is stored, and its disk works. */
   get isWritable(): boolean {
     return this.#hasStoredId && !this.hasFailed
-  }
-
-  /** Whether the next batch could begin, and has the changes of many writers. */
-  get isCrowded(): boolean {
-    return this.#writing === undefined && this.#batched.size + this.#outdated.size >= CROWDED_SHARDS
   }
 
   get isWriting(): boolean {
@@ -219,7 +215,7 @@ export class Disk {
 
   /** Calls `onStored` once all changes so far would survive a crash. */
   afterStored(onStored: () => unknown, isLazy = false): void {
-    if (this.#hasChanges || this.#head !== undefined) {
+    if (this.#changedShards() > 0 || this.#head !== undefined) {
       this.#waiting.push(onStored)
       this.#schedule(isLazy)
     } else if (this.#writing === undefined) onStored()
@@ -245,11 +241,13 @@ export class Disk {
 
   onTick(): void {
     this.waitedTicks += Number(this.isWriting)
-    this.#isUrgent ||= this.#hasChanges
+    this.#isUrgent ||= this.#changedShards() > 0
   }
 
   flush(): void {
     if (this.#writing !== undefined) return
+    const delayMs = this.#isUrgent ? this.#groupCommit.delayFor(this.#changedShards(), this.#owner.elapsed()) : 0
+    if (delayMs > 0) return this.#owner.wakeShortly(delayMs)
     const mayCompact = this.#mayCompact
     if (mayCompact) this.#planCompaction()
     const isCompacting = mayCompact && this.#log.isCompacting
@@ -261,8 +259,8 @@ export class Disk {
     this.#write(Number.POSITIVE_INFINITY, false)
   }
 
-  get #hasChanges(): boolean {
-    return this.#batched.size + this.#outdated.size > 0
+  #changedShards(): number {
+    return this.#batched.size + this.#outdated.size
   }
 
   /** A compaction takes the shards from memory, which lacks them before they are loaded, and once they are parked. */
@@ -302,10 +300,12 @@ export class Disk {
     if (!this.#isUrgent) this.#head = undefined
     if (batch.length + writing.waiting.length === 0) return
     this.#writing = writing
+    this.#groupCommit.onBegun(writing.shards.size, this.#owner.elapsed())
     this.#storage.write(batch, () => {
       this.#writing = undefined
       this.hasFailed = false
       this.waitedTicks = 0
+      this.#groupCommit.onStored(!this.#isUrgent, this.#owner.elapsed())
       for (const onStored of writing.waiting) onStored()
       this.#owner.wake()
     })

@@ -61,7 +61,6 @@ export interface Answer extends Origin {
 /** The types of the replication layer's events. */
 export const REPLICATION_EVENTS = [
   'send-due',
-  'write-due',
   'progress',
   'awaiting',
   'rejected',
@@ -83,7 +82,6 @@ export type ReplicationEvent = { readonly ring: string } & ReplicationChange
 type ReplicationChange =
   /**
    * - `send-due`: there is work to do. Call `flush()` when the current callback has ended.
-   * - `write-due`: call `flushDisk()` once the other messages that have arrived are read, so that they share its flush.
    * - `progress`: a shard may have become available, or the view has settled.
    * - `awaiting`: asks whether the members that replication awaits have exited.
    * - `rejected`: a batch was dropped, because it is malformed.
@@ -96,7 +94,7 @@ type ReplicationChange =
   | {
       readonly type: 'send-due' | 'progress' | 'awaiting' | 'rejected' | 'overfull' | 'failover' | 'foreign'
     }
-  | { readonly type: 'write-due' | 'evicted-session' | 'evicted-count' | 'nearly-full' }
+  | { readonly type: 'evicted-session' | 'evicted-count' | 'nearly-full' }
   /** This node has dropped the keys of a shard, because a member's copy of it was changed apart from this node's. */
   | { readonly type: 'diverged'; readonly member: string }
   /** This node has stored relayed writes, and must answer their callers. */

@@ -38,7 +38,7 @@ import type { ViewChange } from './view-change.ts'
 import { ViewChanger } from './view-changer.ts'
 import { advance, type Work } from './work.ts'
 
-const TIMERS = { tick: 0, step: 1, sweep: 2, reads: 3, shrink: 4, disk: 5 } as const
+const TIMERS = { tick: 0, step: 1, sweep: 2, reads: 3, shrink: 4, disk: 5, groupCommit: 6 } as const
 /**
  * The interval between ticks. Writes that are answered before they are replicated are sent at the next tick, so a
  * backup has them within 100 ms.
@@ -114,7 +114,6 @@ export class Replication implements ReplicatedShards, ReplicaContext {
   #isFull = false
   #hadDiskFailed = false
   #isFlushDue = false
-  #isWriteDue = false
   /** During a {@link batch}: its time, and whether the lease holds, once an operation has asked. */
   #batch: { readonly now: number; isInTerm: boolean | undefined } | undefined
 
@@ -520,7 +519,15 @@ export class Replication implements ReplicatedShards, ReplicaContext {
   attach(copy: StoredCopy, directory: Directory): void {
     const clocks = { wallClock: () => this.owner.wallClock(), time: () => this.time }
     const wakeAfter = (delayMs: number): void => this.#setTimer(TIMERS.disk, delayMs)
-    const owner = { ...this.#linkOwner, ...clocks, wakeAfter, id: this.self.id, readOlder: this.owner.readOlder }
+    const wakeShortly = (delayMs: number): void => this.#setTimer(TIMERS.groupCommit, Math.ceil(delayMs))
+    const owner = {
+      ...this.#linkOwner,
+      ...clocks,
+      wakeAfter,
+      wakeShortly,
+      id: this.self.id,
+      readOlder: this.owner.readOlder,
+    }
     this.disk = this.primary.disk = new Disk(copy, directory, this.local, owner)
     this.self = { ...this.self, group: directory.group(), hasDisk: true }
     this.#followQuorum()
@@ -653,7 +660,7 @@ export class Replication implements ReplicatedShards, ReplicaContext {
     if (work !== undefined && !this.#timers.has(TIMERS.step))
       if (advance(work, () => work === viewChanger.work) || work !== viewChanger.work) this.#setTimer(TIMERS.step, 0)
     if (this.local.growth > 0) this.#onGrowth()
-    this.#writeSoon()
+    this.disk?.flush()
     const wasFull = this.#isFull
     const hadDiskFailed = this.#hadDiskFailed
     this.#hadDiskFailed = this.hasDiskFailed
@@ -670,21 +677,6 @@ export class Replication implements ReplicatedShards, ReplicaContext {
     }
     if (isActive) this.#setTimer(TIMERS.tick, TICK_MS)
     this.#isFlushDue = false
-  }
-
-  /** Call it after a `write-due` event. */
-  flushDisk(): void {
-    this.#isWriteDue = false
-    if (this.isClosed) return
-    this.disk?.flush()
-    this.#setTimer(TIMERS.tick, TICK_MS)
-  }
-
-  #writeSoon(): void {
-    if (this.#isWriteDue) return
-    this.#isWriteDue = this.disk?.isCrowded === true && this.change.phase === 'settled'
-    if (this.#isWriteDue) this.emit('write-due')
-    else this.disk?.flush()
   }
 
   close(): void {

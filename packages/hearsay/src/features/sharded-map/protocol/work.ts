@@ -12,7 +12,7 @@ export const TUNING: Record<Limit, number> = {
   /** A batch for the disk takes no more shards once it has this size. */
   diskBatchBytes: 2 * 1024 * 1024,
   /** However small a stored copy is, its log may have this much garbage before it is compacted. */
-  diskGarbageBytes: 1024 * 1024,
+  diskGarbageBytes: 64 * 1024,
   /** The budget of work per turn of the event loop. One unit is the cost of ranking one member for one shard. */
   stepCost: 4096,
   /** How many shards are fetched or restored at once. */
