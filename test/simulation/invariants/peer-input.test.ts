@@ -154,7 +154,13 @@ describe('no input from a peer violates an invariant', () => {
   it('of the receive queues', () => {
     explore((dice) => {
       const ready: DeliveryQueue[] = []
-      const loop = { add: (queue: DeliveryQueue) => void ready.push(queue) } as unknown as DeliveryLoop
+      const add = (queue: DeliveryQueue) => void ready.push(queue)
+      const loop = {
+        add,
+        idleSender: () => dice.pick([undefined, {}]),
+        begin: () => 0,
+        end() {},
+      } as unknown as DeliveryLoop
       const deliver = () => dice.pick([undefined, [undefined].values() as never])
       const idle = { onSkipped() {}, onCreditDue() {}, onMemoryGranted() {} }
       const recipient = { ...idle, peer: 1 as PeerId, mayDeliver: () => true, deliver }

@@ -67,7 +67,7 @@ export class MapClient {
   readonly #errors: RequestErrors
   readonly #timers: Timers
   /** The rounds of the writes that wait for backups, and of the requests that one member can answer. */
-  readonly #rounds: Readonly<Record<'writes' | 'prompt', Rounds>>
+  readonly #rounds: Readonly<Record<'writes' | 'prompt', Rounds<Request>>>
   /** Each request that has not finished is in one of these two. */
   readonly #byKey = new Map<string, Request>()
   readonly #unordered = new Set<Request>()
@@ -97,9 +97,9 @@ export class MapClient {
     this.#routing = new Routing(holder, service, connections)
     this.#errors = new RequestErrors(holder)
     this.#timers = connections.timers
-    const newRounds = (): Rounds => {
+    const newRounds = (): Rounds<Request> => {
       // A turn later, so that the callers whose requests have ended last can join the next round.
-      const rounds: Rounds = new Rounds(this.#timers, () => host.defer(() => this.#sendHeld(rounds)))
+      const rounds: Rounds<Request> = new Rounds(this.#timers, () => host.defer(() => this.#sendHeld(rounds)))
       return rounds
     }
     this.#rounds = { writes: newRounds(), prompt: newRounds() }
@@ -192,18 +192,18 @@ export class MapClient {
     for (const rounds of Object.values(this.#rounds)) rounds.end()
   }
 
-  #sendHeld(rounds: Rounds): void {
+  #sendHeld(rounds: Rounds<Request>): void {
     this.#release(rounds)
     this.#runBatches()
   }
 
-  #release(rounds: Rounds): void {
+  #release(rounds: Rounds<Request>): void {
     const held = rounds.end()
     if (held.length > 0) this.#ready = held.concat(this.#ready)
   }
 
   /** Returns the rounds for which a request waits. A browser's next request may be waiting for an announced write. */
-  #roundsOf(request: Request): Rounds | undefined {
+  #roundsOf(request: Request): Rounds<Request> | undefined {
     for (const { operation, options } of request.calls)
       if (isUrgent(options) || isAnnounced(operation)) return undefined
     return isPrompt(request) ? this.#rounds.prompt : this.#rounds.writes

@@ -5,7 +5,7 @@ import type { Attempt, Ticket } from './connections.ts'
 import { MAX_COPIED_BYTES } from './protocol/entry.ts'
 import { shardOf } from './protocol/shards.ts'
 import type { Found, Reply } from './reply.ts'
-import type { Rounds } from './rounds.ts'
+import type { Member } from './rounds.ts'
 import type { Timer } from './timers.ts'
 import { type Batch, isRead, type Operation, valueLengthOf } from './wire.ts'
 
@@ -65,7 +65,7 @@ export class Call {
 }
 
 /** A batch of calls on one key. The calls take effect together, and only once even if the request is retried. */
-export class Request implements Batch {
+export class Request implements Batch, Member {
   readonly first: Call
   readonly shard: number
   readonly calls: Call[]
@@ -81,8 +81,7 @@ export class Request implements Batch {
   /** The number of calls that have not ended. */
   openCalls = 1
   queue: Set<Call> | undefined
-  /** The rounds that the request belongs to, if any, and the number of its round there. That is 0 while it is held. */
-  rounds: Rounds | undefined
+  rounds: Member['rounds']
   round = 0
   /** The attempts in flight, one per member. Only a read is sent to several members at once. */
   attempts: readonly RequestAttempt[] = NONE

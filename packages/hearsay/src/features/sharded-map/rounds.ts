@@ -1,4 +1,3 @@
-import type { Request } from './request.ts'
 import type { Timer, Timers } from './timers.ts'
 
 /** A callback that makes this many requests is a burst. */
@@ -11,12 +10,20 @@ const FULL_REQUESTS = 128
  */
 const WAIT = { stepMs: 10, maxSteps: 4 } as const
 
+/** A request, as {@link Rounds} sees it. */
+export interface Member {
+  /** The rounds that the request belongs to, if any. */
+  rounds: { onFinished(request: Member): void } | undefined
+  /** The number of its round there. It is 0 while the request is held. */
+  round: number
+}
+
 /**
  * Sends requests that come in bursts in rounds: those that are called during one round leave together when it has ended.
  * A round takes a few messages for each member, however many requests it has. Requests that come one by one form no
  * rounds, however many are in flight, because their callers would only wait longer.
  */
-export class Rounds {
+export class Rounds<Request extends Member> {
   readonly #timers: Timers
   readonly #onEnd: () => void
   /** The number of the requests that are being sent, or of the round that is running. */
@@ -67,7 +74,7 @@ export class Rounds {
   }
 
   /** Call it once for each request that has been passed to {@link admit}. */
-  onFinished({ round }: Request): void {
+  onFinished({ round }: Member): void {
     const isLastOfRound = round === this.#number && --this.#open === 0 && this.#isRunning
     if (isLastOfRound && this.#held.length > 0) this.#onEnd()
     else if (isLastOfRound) this.end()

@@ -53,6 +53,13 @@ export class ValuePeer {
     this.id = id
   }
 
+  /** Records the response to the request with a sequence number. The peer's disk may have recovered since an earlier one. */
+  onResponse(sequence: number, canTakeOver: boolean): void {
+    if (sequence <= this.responded) return
+    this.responded = sequence
+    this.canTakeOver = canTakeOver
+  }
+
   endExchange(): void {
     this.tries = 0
     this.retryAt = 0
@@ -100,7 +107,7 @@ export class ValuePeers {
     peer.replica = replica
     peer.isDurable = isDurable
     peer.hasDraft = hasDraft
-    // Messages of different traffic classes overtake each other, so only a newer status can restore `canTakeOver`.
+    // Messages of different traffic classes overtake each other, so only a newer response can restore `canTakeOver`.
     peer.isSynced ||= isSynced
     peer.canTakeOver &&= canTakeOver
     this.#peers.set(id, peer)

@@ -328,8 +328,7 @@ export class ValueSync {
 
   #onStatus(peer: ValuePeer, { request, hasMerged, isEqual, isSynced, canTakeOver }: ValueStatus): void {
     const sequence = this.#own(request)
-    if (sequence > peer.responded) peer.canTakeOver = canTakeOver // its disk may have recovered
-    peer.responded = Math.max(peer.responded, sequence)
+    peer.onResponse(sequence, canTakeOver)
     if (sequence === 0 || !hasMerged) return
     peer.confirmed = Math.max(peer.confirmed, sequence)
     if (canTakeOver) this.handedOver = Math.max(this.handedOver, sequence)
@@ -348,12 +347,13 @@ export class ValueSync {
     this.#send(peer.id, { tag: CRDT_TAGS.delta, ...this.#header, ...delta })
   }
 
-  #onDelta(peer: ValuePeer, { hash, respondsTo, request, isReply, isSynced, bytes }: ValueDelta): void {
+  #onDelta(peer: ValuePeer, { hash, respondsTo, request, isReply, canTakeOver, isSynced, bytes }: ValueDelta): void {
     const { deferredDigest } = peer
     peer.expectsDeltaUntil = 0
     peer.deferredDigest = undefined
     this.#merge(bytes)
     if (this.#own(respondsTo) === 0) return // it was computed for another replica, and may be incomplete for this one
+    peer.onResponse(respondsTo, canTakeOver)
     this.#onPulled(peer, respondsTo, isSynced)
     peer.fetched = Math.max(peer.fetched, respondsTo)
     peer.endExchange()
@@ -367,7 +367,6 @@ export class ValueSync {
     if (isSynced) this.pulledFromSynced = Math.max(this.pulledFromSynced, sequence)
     peer.pulled = Math.max(peer.pulled, sequence)
     peer.isDraftMissing = peer.hasDraft
-    peer.responded = Math.max(peer.responded, sequence)
     peer.problem = undefined
   }
 
