@@ -17,7 +17,7 @@ it.each([1, 64])(
     const { stdout } = await runProgram(process.execPath, [...flags, SCRIPT, 'fill'], { timeoutMs: 120_000 })
     const { count, bytes, heapBytes } = JSON.parse(stdout) as { count: number; bytes: number; heapBytes: number }
     expect(count).toBeGreaterThan(100_000)
-    expect(bytes / 2 ** 20).toBeCloseTo(51.2, 1)
+    expect(bytes / 2 ** 20, 'a third of the heap').toBeCloseTo(256 / 3, 1)
     expect(heapBytes / bytes, 'maxBytes counts all of the memory').toBeLessThan(1.2)
   },
   150_000,
