@@ -49,7 +49,16 @@ export interface RedisLayout {
  */
 export type RedisFormat = (settings: ImportSettings) => readonly [RedisLayout, ...RedisLayout[]]
 
-/** A key shows that the settings leave open where the application looks for all keys, and not only for this one. */
+/**
+ * A key shows that the settings leave open where the application looks for all keys, and not only for this one.
+ * @example
+ * try {
+ *   REDIS_FORMATS.keyv({})[0].keyOf('plan')
+ * } catch (error) {
+ *   if (!(error instanceof AmbiguousLayoutError)) throw error
+ *   console.error(error.message) // asks for --keyv-setup
+ * }
+ */
 export class AmbiguousLayoutError extends Error {}
 
 /** Adds the colon that a library puts between a configured prefix and a key. */
