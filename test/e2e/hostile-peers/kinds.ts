@@ -93,10 +93,10 @@ export const KINDS: Readonly<Record<string, Kind>> = {
       fixed('a long string as a ring', () => STRUCTURED.encode(['x'.repeat(4_000_000)] as never)),
     ],
   },
-  'hearsay.map.key': { roles: LAN, trigger: get('hearsay/map?name=m&key=k') },
+  'hearsay.map.key.2': { roles: LAN, trigger: get('hearsay/map?name=m&key=k') },
   'hearsay.map.codec': { roles: LAN, trigger: get('hearsay/map?name=m&key=k') },
-  'hearsay.map.restore': { roles: LAN, trigger: get('hearsay/map/backup?name=m') },
-  'hearsay.map.scan': { roles: LAN, trigger: get('hearsay/map/keys?name=m') },
+  'hearsay.map.restore.2': { roles: LAN, trigger: get('hearsay/map/backup?name=m') },
+  'hearsay.map.scan.2': { roles: LAN, trigger: get('hearsay/map/keys?name=m') },
   'hearsay.agent.kv': { roles: LAN, trigger: async (scene) => scene.changeTags() },
   'hearsay.strong-store': {
     roles: LAN,
